@@ -49,7 +49,11 @@ Connect = Annotated[
 Schema = Annotated[
     str | None,
     typer.Option(
-        "--schema", metavar="FILE[:MESSAGE]", help="Avro schema or Protobuf descriptor set for decoding records."
+        "--schema",
+        "--schema-file",
+        metavar="FILE[:MESSAGE]",
+        help="Local schema for decoding records: .proto, a descriptor set, or Avro. Example: shop.proto:Order. The "
+        "properties logctl.key.schema.location and logctl.proto.path name a schema for keys and folders of imports.",
     ),
 ]
 About = Annotated[

@@ -121,6 +121,17 @@ class SchemaRegistryClient:
         except (AttributeError, KeyError, TypeError, ValueError):
             raise self._malformed() from None
 
+    def guid(self, schema_id: int) -> str | None:
+        """The guid of an id; None also from a registry without guids."""
+        answer = self._find("GET", f"/schemas/ids/{schema_id}")
+        return str(answer["guid"]) if isinstance(answer, dict) and answer.get("guid") else None
+
+    def id_of_guid(self, guid: str) -> int | None:
+        """The id that a guid has in the default context."""
+        entries = self._list(self._find("GET", f"/schemas/guids/{guid}/ids"), dict)
+        ids = [self._field(entry, "id", int) for entry in entries if entry.get("context") in (None, "", ".", ":.:")]
+        return int(min(ids)) if ids else None
+
     def lookup(
         self, subject: str, source: SchemaSource, *, normalize: bool = False, deleted: bool = False
     ) -> RegisteredVersion | None:

@@ -13,6 +13,7 @@ from logctl.wire import record_columns
 from logctl.wire.records import BatchHeader
 
 _LONGEST_GAP_BYTES: Final = 80
+_ID_HEADER_END: Final = b"_schema_id"
 
 
 class BinaryColumn(NamedTuple):
@@ -54,7 +55,8 @@ class BinaryColumn(NamedTuple):
 class RecordChunk(NamedTuple):
     """One row for each record; the offsets of a partition ascend. `timestamps_ms` is -1 for a record without a time.
 
-    `headers`: the header section of each record as it is stored, or None if the reader did not ask for headers."""
+    `headers`: the header section of each record as it is stored, or None if the reader did not ask for headers.
+    `id_headers`: the same, if a header may hold a schema id that the keys and values still lack."""
 
     partitions: NDArray[np.int32]
     offsets: NDArray[np.int64]
@@ -62,6 +64,7 @@ class RecordChunk(NamedTuple):
     keys: BinaryColumn
     values: BinaryColumn
     headers: BinaryColumn | None = None
+    id_headers: BinaryColumn | None = None
 
     @property
     def rows(self) -> int:
@@ -75,6 +78,7 @@ class RecordChunk(NamedTuple):
             self.keys.selected(is_kept),
             self.values.selected(is_kept),
             None if self.headers is None else self.headers.selected(is_kept),
+            None if self.id_headers is None else self.id_headers.selected(is_kept),
         )
 
 
@@ -109,15 +113,18 @@ def chunk_of(
         appended_ms = columns.of_batches([header.max_timestamp for header in headers])
         timestamps_ms = np.where(is_appended, appended_ms, timestamps_ms)
     keys = BinaryColumn.gathered(data, columns.key, columns.key_length if with_keys else columns.key_length.clip(max=0))
-    sections = BinaryColumn.gathered(data, header_section, columns.end - header_section) if with_headers else None
-    values = _padded_json(data, value, value_length) if pads_json and with_values else None
+    section_bytes = columns.end - header_section
+    has_ids = section_bytes.max() > len(_ID_HEADER_END) and _ID_HEADER_END in columns.data
+    sections = BinaryColumn.gathered(data, header_section, section_bytes) if with_headers or has_ids else None
+    values = _padded_json(data, value, value_length) if pads_json and with_values and not has_ids else None
     chunk = RecordChunk(
         columns.of_batches(partitions).astype(np.int32),
         columns.of_batches([header.base_offset for header in headers]) + columns.delta,
         timestamps_ms,
         keys,
         values or BinaryColumn.gathered(data, value, value_length if with_values else value_length.clip(max=0)),
-        sections,
+        sections if with_headers else None,
+        sections if has_ids else None,
     )
     if all(batch.since <= batch.header.base_offset and batch.header.last_offset < batch.until for batch in batches):
         return chunk

@@ -17,6 +17,7 @@ ssl.truststore.certificates ssl.ca.location ssl.ca.pem ssl.keystore.type ssl.key
 ssl.keystore.certificate.chain ssl.keystore.key ssl.key.password ssl.certificate.location ssl.certificate.pem
 ssl.key.location ssl.key.pem ssl.endpoint.identification.algorithm enable.ssl.certificate.verification
 ssl.enabled.protocols logctl.schema.location logctl.mask logctl.connector.mask logctl.connector.show
+logctl.key.schema.location logctl.proto.path
 sasl.kerberos.keytab sasl.kerberos.principal sasl.kerberos.service.name
 sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
 sasl.oauthbearer.client.id sasl.oauthbearer.client.secret sasl.oauthbearer.extensions sasl.oauthbearer.scope

@@ -1,6 +1,8 @@
 """How records are shown, by a context and by flags: a schema file and masking rules, among the properties of clients.
 
     logctl.schema.location                  a schema file; FILE:MESSAGE for Protobuf
+    logctl.key.schema.location              the same for keys, if these have another schema
+    logctl.proto.path                       the folders of Protobuf imports, separated by colons
     logctl.mask                             masking rules, separated by blanks
     logctl.format                           the topics whose keys or values are numbers (`records/topic_formats.py`)
     partitioner                             the hash that places the keys of written records
@@ -17,7 +19,7 @@ from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
 from logctl.security.secret_sources import expanded
 
-_SCHEMA_FILE: Final = "logctl.schema.location"
+_SCHEMA_FILES: Final = ("logctl.schema.location", "logctl.key.schema.location", "logctl.proto.path")
 
 
 class RecordSettings(NamedTuple):
@@ -25,6 +27,8 @@ class RecordSettings(NamedTuple):
 
     masks: tuple[str, ...] = ()
     schema_file: str = ""
+    key_schema_file: str = ""
+    proto_path: tuple[str, ...] = ()
 
 
 def record_settings(target: ClusterTarget, connection_settings: ConnectionSettings) -> RecordSettings:
@@ -32,7 +36,8 @@ def record_settings(target: ClusterTarget, connection_settings: ConnectionSettin
     UsageError."""
     values = {ALIASES.get(one.name, one.name): one.value for one in _given(target, connection_settings)}
     masks = listed_words(target, connection_settings, "logctl.mask")
-    return RecordSettings(masks, expanded(values.get(_SCHEMA_FILE, ""), _SCHEMA_FILE))
+    file, key_file, folders = (expanded(values.get(name, ""), name) for name in _SCHEMA_FILES)
+    return RecordSettings(masks, file, key_file, tuple(filter(None, folders.split(":"))))
 
 
 def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:

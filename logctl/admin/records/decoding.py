@@ -16,6 +16,7 @@ from logctl.admin.records.text import DecodedJson, DecodedNumber
 if TYPE_CHECKING:
     from logctl.admin.records.json_path import JsonPath
     from logctl.admin.records.schemas import RecordSchemas
+    from logctl.wire.records import Record
 
 AUTO: Final = "auto"
 PAYLOAD_FORMS: Final = (AUTO, "text", "json", "hex", "numbers", "schema")
@@ -45,6 +46,10 @@ class PayloadDecoder:
 
     def __init__(self, schemas: RecordSchemas | None = None) -> None:
         self._schemas = schemas
+
+    def described(self, record: Record) -> Record:
+        """Return the record with a key and a value that know their id headers. The other methods need that."""
+        return record if self._schemas is None else self._schemas.described(record)
 
     def decode(self, data: bytes, form: str = AUTO) -> DecodedPayload:
         """A key or value for a page."""
@@ -78,7 +83,11 @@ class PayloadDecoder:
     def structure(self, data: bytes, loads: Callable[[str], Any] = json.loads) -> Any:
         """The JSON that the bytes are, or that their schema makes of them. Raises ValueError."""
         if self._schemas is not None and self.has_schema(data):
-            return self._schemas.readable(data)
+            try:
+                return self._schemas.readable(data)
+            except ValueError:
+                if getattr(data, "id_header", None) is None or data[:1] != b"{":
+                    raise  # else JSON may have inherited the header from the record that it was made of
         return loads(data.decode())
 
     def exact(self, data: bytes) -> Any:

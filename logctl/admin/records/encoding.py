@@ -1,32 +1,55 @@
-"""Keys and values that are given as JSON, encoded with a schema of the registry."""
+"""Keys and values that are given as JSON, encoded with a schema of the registry or of a file."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
-from logctl.admin.records.schemas import RecordSchemas, UnusableSchema
+from logctl.admin.records.schemas import RecordSchemas, UnusableSchema, in_avro_json
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import exact_json
 from logctl.common.files.json_text import has_too_many_values
 from logctl.common.files.sizes import ENCODED_VALUES_MAX
 from logctl.schemas.codecs.codec import RegisteredCodec
+from logctl.schemas.codecs.id_headers import HeaderId, id_header, split_indexes, with_id_header
+from logctl.wire.records import NewRecord, Record
+
+_PREFIX_BYTES: Final = 5
+_Sent = TypeVar("_Sent", Record, NewRecord)
 
 
 class SchemaChoice(NamedTuple):
-    """A schema by its id, or by its subject. `version` None: the latest. `message`: of a Protobuf schema."""
+    """A schema by its id, by its subject, or from a file. `version` None: the latest. `message`: of a Protobuf schema.
+    Beside a `file`, the `id` is only written; without an id, data has no prefix."""
 
     subject: str = ""
     version: int | None = None
     id: int | None = None
     message: str = ""
+    file: str = ""
+
+
+class EncodingStyle(NamedTuple):
+    """`avro_json`: Avro data is given in Avro's own JSON encoding. `id_in_header` None: if the record has an id header
+    already. `proto_path`: the folders of imports."""
+
+    avro_json: bool = False
+    id_in_header: bool | None = None
+    proto_path: tuple[str, ...] = ()
+
+
+_USUAL_STYLE: Final = EncodingStyle()
 
 
 class PayloadEncoder:
     """Encodes with one schema, which is fetched here. Raises UsageError for a message that the schema lacks,
     OperationFailed, and the errors of the registry's client."""
 
-    def __init__(self, schemas: RecordSchemas, choice: SchemaChoice) -> None:
+    def __init__(self, schemas: RecordSchemas, choice: SchemaChoice, style: EncodingStyle = _USUAL_STYLE) -> None:
+        self._schemas, self._choice, self._style = schemas, choice, style
+        if choice.file:
+            self.schema, self.message = _of_file(choice, style), ""
+            return
         found = schemas.of_subject(choice.subject, choice.version) if choice.id is None else schemas.of_id(choice.id)
         if found.has_rules:
             raise OperationFailed(
@@ -37,7 +60,8 @@ class PayloadEncoder:
         self.message = _message_named(found, choice.message)
 
     def encode(self, text: bytes, message: str = "") -> bytes:
-        """`message` counts unless the choice named one. Raises ValueError that names the field."""
+        """Return the data with its prefix. `message` counts unless the choice named one. Raises ValueError that names
+        the field."""
         if len(text) > ENCODED_VALUES_MAX and has_too_many_values(text.decode("latin-1"), ENCODED_VALUES_MAX):
             raise ValueError(f"the JSON has more than {ENCODED_VALUES_MAX:,} values, which is logctl's limit")
         try:
@@ -48,11 +72,42 @@ class PayloadEncoder:
             raise ValueError("the JSON is nested too deeply") from None
         except ValueError as error:
             raise ValueError(f"the text is not JSON: {error}") from None
-        return self.schema.encode(document, self.message or message)
+        is_avro_json = self._style.avro_json or getattr(text, "is_avro_json", False)
+        avro_codec = in_avro_json(self.schema.codec) if is_avro_json else None
+        if avro_codec is None and getattr(text, "is_avro_json", False):
+            raise ValueError(
+                f"the data is in Avro's JSON encoding, but the schema has the type {self.schema.schema_type}"
+            )
+        schema = self.schema if avro_codec is None else self.schema._replace(codec=avro_codec)
+        return schema.encode(document, self.message or message)
+
+    def encoded(self, record: _Sent, part: str, message: str = "") -> _Sent:
+        """Return the record with its 'key' or 'value' encoded. The schema id stands either in the prefix or in a
+        header, never in both. Raises as `encode`."""
+        data, header = self.encode(getattr(record, part), message), None
+        earlier, in_header = id_header(record.headers, part), self._style.id_in_header
+        if self._choice.file and self._choice.id is None:
+            data = data[_PREFIX_BYTES:]
+        elif in_header or (in_header is None and earlier is not None):
+            indexes, data = b"", data[_PREFIX_BYTES:]
+            if self.schema.schema_type == "PROTOBUF":
+                indexes, data = split_indexes(data)
+            keeps_id = self._choice.file or (earlier or b"").startswith(b"\0")
+            guid = None if keeps_id else self._schemas.guid_of(self.schema.id)
+            header = HeaderId(guid or self.schema.id, indexes).to_bytes()
+        fields: dict[str, Any] = {part: data, "headers": with_id_header(record.headers, part, header)}
+        return record._replace(**fields)
 
     def misfit(self, part: str, error: ValueError) -> str:
         """The message for an error of `encode`. `part`: 'key' or 'value'."""
-        return f"the {part} does not fit the schema with the id {self.schema.id}: {error}"
+        return f"the {part} does not fit the schema {self._choice.file or f'with the id {self.schema.id}'}: {error}"
+
+
+def _of_file(choice: SchemaChoice, style: EncodingStyle) -> RegisteredCodec:
+    from logctl.schemas.codecs.schema_files import codecs_of_file
+
+    file = codecs_of_file(f"{choice.file}:{choice.message}" if choice.message else choice.file, style.proto_path)
+    return RegisteredCodec(choice.id or 0, file.schema_type, file.plain if choice.id is None else file.after_id)
 
 
 def _message_named(schema: RegisteredCodec, name: str) -> str:
@@ -74,18 +129,22 @@ class PartEncoder:
     """Encodes the keys or the values of input lines: all with the chosen schema, or without a choice those that name a
     schema id. `schemas` is called when the registry is first needed."""
 
-    def __init__(self, part: str, choice: SchemaChoice | None, schemas: Callable[[], RecordSchemas]) -> None:
+    def __init__(
+        self, part: str, choice: SchemaChoice | None, schemas: Callable[[], RecordSchemas], style: EncodingStyle
+    ) -> None:
         self._part = part
         self._schemas = schemas
-        self._chosen = None if choice is None else PayloadEncoder(schemas(), choice)
+        self._style = style
+        self.chosen = choice and PayloadEncoder(RecordSchemas() if choice.file else schemas(), choice, style)
 
-    def encoded(self, data: bytes | None, number: int) -> bytes | None:
+    def encoded(self, record: NewRecord, number: int) -> NewRecord:
         """Null stays null. Raises UsageError that names the line and the field."""
+        data = getattr(record, self._part)
         schema_id = getattr(data, "schema_id", None)
-        if data is None or (self._chosen is None and schema_id is None):
-            return data
+        if data is None or (self.chosen is None and schema_id is None):
+            return record
         try:
-            encoder = self._chosen or PayloadEncoder(self._schemas(), SchemaChoice(id=schema_id))
+            encoder = self.chosen or PayloadEncoder(self._schemas(), SchemaChoice(id=schema_id), self._style)
         except UnusableSchema as error:
             hint = "if the schema id comes from another registry, choose a schema with --encode or --encode-key"
             raise UsageError(error.message, hint, where=f"line {number}") from None
@@ -94,6 +153,6 @@ class PartEncoder:
             reason = f"the {self._part} is empty, but encoding with a schema needs JSON"
             raise UsageError(reason, hint, where=f"line {number}")
         try:
-            return encoder.encode(data, getattr(data, "message", ""))
+            return encoder.encoded(record, self._part, getattr(data, "message", ""))
         except ValueError as error:
             raise UsageError(encoder.misfit(self._part, error), where=f"line {number}") from None

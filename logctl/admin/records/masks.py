@@ -36,9 +36,12 @@ _JOINED_RULE: Final = re.compile(r"[,|](header:|key:|value:|\$\.|(key|value)(,|$
 Masked = Callable[[Record], Record]
 
 
-def parse_masks(rules: Iterable[str], structure: Callable[[bytes], Any]) -> Masked | None:
+def parse_masks(
+    rules: Iterable[str], structure: Callable[[bytes], Any], described: Masked = lambda record: record
+) -> Masked | None:
     """A function that masks a record; None without rules. `structure` answers the JSON of a key or value with numbers
-    as they were written, and raises ValueError for what is none. Raises UsageError."""
+    as they were written, and raises ValueError for what is none. `described`: as `PayloadDecoder.described`.
+    Raises UsageError."""
     fields = [_field(rule) for rule in rules]
     if not fields:
         return None
@@ -50,11 +53,15 @@ def parse_masks(rules: Iterable[str], structure: Callable[[bytes], Any]) -> Mask
         return matches_either_reading(header.lower(), headers)
 
     def masked(record: Record) -> Record:
-        return record._replace(
-            key=key(record.key),
-            value=value(record.value),
-            headers=tuple((name, _hidden(data) if is_masked(name) else data) for name, data in record.headers),
-        )
+        record = described(record)
+        shown_key, shown_value, kept = key(record.key), value(record.value), record.headers
+        if kept:
+            from logctl.schemas.codecs.id_headers import with_id_header
+
+            for part, stored, shown in ((KEY, record.key, shown_key), (VALUE, record.value, shown_value)):
+                kept = kept if shown is stored else with_id_header(kept, part, None)  # masked data has no schema
+            kept = tuple((name, _hidden(data) if is_masked(name) else data) for name, data in kept)
+        return record._replace(key=shown_key, value=shown_value, headers=kept)
 
     return masked
 

@@ -30,9 +30,11 @@ class RecordView(NamedTuple):
         return self
 
 
-def record_view(masks: Sequence[str] = (), schema_file: str = "") -> RecordView:
+def record_view(
+    masks: Sequence[str] = (), schema_file: str = "", key_schema_file: str = "", proto_path: Sequence[str] = ()
+) -> RecordView:
     """The view of `RecordSettings`. Raises UsageError for settings that cannot be used, so that nothing is shown
     unmasked."""
-    schemas = RecordSchemas(schema_file)
+    schemas = RecordSchemas(schema_file, key_schema_file, proto_path)
     decoder = PayloadDecoder(schemas)
-    return RecordView(decoder, parse_masks(masks, decoder.exact), schemas)
+    return RecordView(decoder, parse_masks(masks, decoder.exact, decoder.described), schemas)

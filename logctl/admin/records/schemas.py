@@ -1,4 +1,4 @@
-"""Schemas of keys and values: from a schema registry, by the id in front of a payload, or from a file.
+"""Schemas of keys and values: from a schema registry, by the id in a prefix or a header, or from a file.
 
 Confluent's wire format is a zero byte, the four bytes of the schema's id, and the payload. The registry is asked once
 for each id. An error is remembered for half a minute, so that a registry that does not answer does not delay every
@@ -10,17 +10,23 @@ from __future__ import annotations
 import copy
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
+from uuid import UUID
 
-from logctl.admin.records.text import DecodedJson
+from logctl.admin.records.text import DecodedJson, DecodedNumber, DescribedBytes
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
+from logctl.schemas.codecs.id_headers import ID_HEADERS, HeaderId, id_header
 
 if TYPE_CHECKING:
+    from logctl.schemas.codecs.schema_files import FileCodecs
     from logctl.schemas.registry_client import SchemaRegistryClient, SchemaSource
     from logctl.security.http_json import JsonService
+    from logctl.wire.records import Record
 
 _HEADER_BYTES: Final = 5
 _ERROR_KEPT_S: Final = 30.0
@@ -48,18 +54,22 @@ class UnknownSubject(UnusableSchema):
 class RecordSchemas:
     """Decodes payloads by the schemas of a registry, and others by that of a file. Used by several threads."""
 
-    def __init__(self, file: str = "") -> None:
-        """Raises UsageError for a file that is no schema."""
-        self._of_file: Codec | None = None
-        if file:
-            from logctl.schemas.codecs.schema_files import codec_of_file
+    def __init__(self, file: str = "", key_file: str = "", proto_path: Sequence[str] = ()) -> None:
+        """`file` also describes keys, unless there is a `key_file`. Raises UsageError for a file that is no schema."""
+        self._files: dict[str, FileCodecs] = {}
+        if file or key_file:
+            from logctl.schemas.codecs.schema_files import codecs_of_file
 
-            self._of_file = codec_of_file(file)
+            self._files = dict.fromkeys(ID_HEADERS, codecs_of_file(file, proto_path)) if file else {}
+            self._files |= {"key": codecs_of_file(key_file, proto_path)} if key_file else {}
+        self._has_key_file = bool(key_file)
         self._service: JsonService | None = None
         self._timeout_s = 0.0
         self._known: dict[int, RegisteredCodec] = {}
-        self._errors: dict[int | None, tuple[float, LogctlError]] = {}
-        """By id; None for an error of the whole registry."""
+        self._ids: dict[UUID, int] = {}
+        self._guids: dict[int, UUID | None] = {}
+        self._errors: dict[int | UUID | None, tuple[float, LogctlError]] = {}
+        """By id or guid; None for an error of the whole registry."""
         self._lock = threading.Lock()
 
     def use_registry(self, service: JsonService | None, timeout_s: float) -> None:
@@ -74,63 +84,110 @@ class RecordSchemas:
 
     @property
     def has_file(self) -> bool:
-        return self._of_file is not None
+        return bool(self._files)
+
+    def described(self, record: Record) -> Record:
+        """Return the record with a key and a value that know their id headers. The other methods need that."""
+        if not (self._has_key_file or (record.headers and (self.has_registry or self._files))):
+            return record
+        parts: dict[str, Any] = {}
+        for part in ID_HEADERS:
+            data, header = getattr(record, part), id_header(record.headers, part)
+            is_stored = data is not None and not isinstance(data, DecodedJson | DecodedNumber | DescribedBytes)
+            if is_stored and (header is not None or (part == "key" and self._has_key_file)):
+                parts[part] = DescribedBytes.of(data, part, header)
+        return record._replace(**parts)
 
     def describes(self, data: bytes) -> bool:
         """Whether a schema may describe these bytes."""
-        return self.has_file or (self.has_registry and len(data) > _HEADER_BYTES and data[0] == 0)
+        has_id = _header(data) is not None or (len(data) > _HEADER_BYTES and data[0] == 0)
+        return self._file_of(data) is not None or (self.has_registry and has_id)
 
     def is_loaded(self, data: bytes) -> bool:
         """Whether the data has a schema id, and decoding it needs no request."""
-        return _schema_id(data) in self._known
+        try:
+            schema = _identified(data)[0]
+        except ValueError:
+            return False
+        return (self._ids.get(schema) if isinstance(schema, UUID) else schema) in self._known
 
     def readable(self, data: bytes) -> Any:
         """The payload as a JSON document for display. Raises ValueError with the reason."""
         return self._with_codec(data, lambda codec, payload, _: codec.readable(payload))
 
-    def decode(self, data: bytes) -> DecodedJson:
-        """The payload as JSON text from which equal data can be encoded. Raises ValueError with the reason."""
+    def decode(self, data: bytes, *, avro_json: bool = False) -> DecodedJson:
+        """The payload as JSON text from which equal data can be encoded. `avro_json`: Avro data in Avro's own JSON
+        encoding. Raises ValueError with the reason."""
         try:
-            return self._with_codec(data, _decoded)
+            return self._with_codec(data, partial(_decoded, avro_json))
         except RecursionError:
             raise ValueError("the record key or value is nested too deeply") from None
 
     def _with_codec(self, data: bytes, use: Callable[[Codec, bytes, int | None], _Found]) -> _Found:
-        schema_id = _schema_id(data)
-        if self.has_registry and schema_id is not None and (len(data) > _HEADER_BYTES or not self.has_file):
+        """Data without an id header may begin with a zero byte by chance, so the file also gets its turn."""
+        schema, payload = _identified(data)
+        file, has_header = self._file_of(data), _header(data) is not None
+        if self.has_registry and schema is not None and (payload or has_header or file is None):
             try:
-                codec = self.of_id(schema_id).codec
-            except UnusableSchema as error:
-                raise ValueError(error.message) from None
-            except LogctlError as error:
-                raise SchemaUnavailable(error) from None
-            return use(codec, data[_HEADER_BYTES:], schema_id)
-        if self._of_file is None:
-            raise ValueError(_NO_ID)
-        try:
-            return use(self._of_file, data, None)
-        except ValueError:
-            if schema_id is None:
+                registered = self._registered(schema)
+                return use(registered.codec, payload, registered.id)
+            except ValueError as error:
+                if file is not None and not has_header and not isinstance(error, SchemaUnavailable):
+                    with suppress(ValueError):
+                        return use(file.plain, data, None)
                 raise
-            return use(self._of_file, data[_HEADER_BYTES:], None)
+        if file is None:
+            raise ValueError(_NO_ID)
+        if schema is None:
+            return use(file.plain, data, None)
+        if not has_header:
+            with suppress(ValueError):
+                return use(file.plain, data, None)
+        return use(file.after_id, payload, None)
+
+    def _file_of(self, data: bytes) -> FileCodecs | None:
+        return self._files.get(data.part if isinstance(data, DescribedBytes) else "value")
+
+    def _registered(self, schema: int | UUID) -> RegisteredCodec:
+        try:
+            return self.of_id(self.id_of(schema))
+        except UnusableSchema as error:
+            raise ValueError(error.message) from None
+        except LogctlError as error:
+            raise SchemaUnavailable(error) from None
 
     def of_id(self, schema_id: int) -> RegisteredCodec:
         """Raises UnusableSchema, and the errors of the registry's client."""
-        if (known := self._known.get(schema_id)) is not None:
-            return known
+        return self._known.get(schema_id) or self._fetched(self._known, schema_id, _of_id)
+
+    def id_of(self, schema: int | UUID) -> int:
+        """Return the id of an id or a guid. Raises as `of_id`."""
+        return self._fetched(self._ids, schema, _id_of_guid) if isinstance(schema, UUID) else schema
+
+    def guid_of(self, schema_id: int) -> UUID | None:
+        """Return None if the registry has no guids. Raises as `of_id`."""
+        return self._fetched(self._guids, schema_id, _guid_of_id)
+
+    def _fetched(
+        self, cache: dict[Any, _Found], key: Any, request: Callable[[SchemaRegistryClient, Any], _Found]
+    ) -> _Found:
+        with suppress(KeyError):
+            return cache[key]
         with self._lock:
-            for key in (None, schema_id):
-                until_s, error = self._errors.get(key, (0.0, None))
+            if key in cache:
+                return cache[key]
+            for scope in (None, key):
+                until_s, error = self._errors.get(scope, (0.0, None))
                 if error is not None and time.monotonic() < until_s:
                     raise error.with_traceback(None)
             try:
-                found = self._known.get(schema_id) or self._ask(lambda registry: _of_id(registry, schema_id))
+                answer = self._ask(lambda registry: request(registry, key))
             except LogctlError as failure:
-                key = schema_id if isinstance(failure, OperationFailed | UsageError) else None
-                _keep(self._errors, key, (time.monotonic() + _ERROR_KEPT_S, failure))
+                scope = key if isinstance(failure, OperationFailed | UsageError) else None
+                _keep(self._errors, scope, (time.monotonic() + _ERROR_KEPT_S, failure))
                 raise
-            _keep(self._known, schema_id, found)
-            return found
+            _keep(cache, key, answer)
+            return answer
 
     def of_subject(self, subject: str, version: int | None = None) -> RegisteredCodec:
         """The latest version by default. Raises as `of_id`."""
@@ -142,7 +199,7 @@ class RecordSchemas:
         with self._lock:
             return self._ask(lambda registry: compile_codec(registry, registry.register(subject, source), source))
 
-    def _ask(self, request: Callable[[SchemaRegistryClient], RegisteredCodec]) -> RegisteredCodec:
+    def _ask(self, request: Callable[[SchemaRegistryClient], _Found]) -> _Found:
         from logctl.schemas.registry_client import SchemaRegistryClient
 
         if self._service is None:
@@ -153,8 +210,18 @@ class RecordSchemas:
             self._service.close()
 
 
-def _schema_id(data: bytes) -> int | None:
-    return int.from_bytes(data[1:_HEADER_BYTES]) if len(data) >= _HEADER_BYTES and data[0] == 0 else None
+def _header(data: bytes) -> bytes | None:
+    return data.id_header if isinstance(data, DescribedBytes) else None
+
+
+def _identified(data: bytes) -> tuple[int | UUID | None, bytes]:
+    """Return the id or guid of the header, or else of the prefix, and the payload for its codec. Raises ValueError."""
+    if (header := _header(data)) is not None:
+        schema, indexes = HeaderId.parse(header)
+        return schema, indexes + data
+    if len(data) >= _HEADER_BYTES and data[0] == 0:
+        return int.from_bytes(data[1:_HEADER_BYTES]), data[_HEADER_BYTES:]
+    return None, data
 
 
 def _keep(cache: dict[Any, Any], key: object, value: object) -> None:
@@ -163,12 +230,18 @@ def _keep(cache: dict[Any, Any], key: object, value: object) -> None:
         del cache[next(iter(cache))]
 
 
-def _decoded(codec: Codec, payload: bytes, schema_id: int | None) -> DecodedJson:
+def in_avro_json(codec: Any) -> Codec | None:
+    """Return the codec for Avro's own JSON encoding; None for another format."""
+    return codec.in_avro_json() if hasattr(codec, "in_avro_json") else None
+
+
+def _decoded(avro_json: bool, codec: Codec, payload: bytes, schema_id: int | None) -> DecodedJson:
     from logctl.common.files import exact_json
 
-    document, message = codec.decode(payload)
+    avro_codec = in_avro_json(codec) if avro_json else None
+    document, message = (avro_codec or codec).decode(payload)
     decoded = DecodedJson.of(exact_json.compact(document).encode("utf-8", "backslashreplace"), schema_id, message)
-    decoded.document = document
+    decoded.document, decoded.is_avro_json = document, avro_codec is not None
     return decoded
 
 
@@ -177,6 +250,20 @@ def _of_id(registry: SchemaRegistryClient, schema_id: int) -> RegisteredCodec:
     if source is None:
         raise UnusableSchema(f"the schema registry has no schema with the id {schema_id}")
     return compile_codec(registry, schema_id, source)
+
+
+def _id_of_guid(registry: SchemaRegistryClient, guid: UUID) -> int:
+    schema_id = registry.id_of_guid(str(guid))
+    if schema_id is None:
+        raise UnusableSchema(f"the schema registry has no schema with the guid {guid} in its default context")
+    return schema_id
+
+
+def _guid_of_id(registry: SchemaRegistryClient, schema_id: int) -> UUID | None:
+    try:
+        return UUID(registry.guid(schema_id) or "")
+    except ValueError:
+        return None
 
 
 def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | None) -> RegisteredCodec:

@@ -64,13 +64,15 @@ class SearchTerm(NamedTuple):
 class RecordSearch:
     """Called with a record, tells whether all terms hold. `hint`: advice for when nothing matches; may be empty."""
 
-    def __init__(self, terms: list[SearchTerm], hint: str = "") -> None:
+    def __init__(self, terms: list[SearchTerm], hint: str = "", decoder: PayloadDecoder = _NO_SCHEMAS) -> None:
+        self._described = decoder.described
         self.terms = terms
         self.hint = hint
         self.description = " and ".join(term.description for term in terms)
         self.marks = [re.compile(term.marked, re.IGNORECASE | re.DOTALL) for term in terms if term.marked]
 
     def __call__(self, record: Record) -> bool:
+        record = self._described(record)
         for term in self.terms:  # noqa: SIM110 - a generator would cost more than most tests
             if not term.test(record):
                 return False
@@ -86,7 +88,7 @@ def parse_search(text: str, decoder: PayloadDecoder = _NO_SCHEMAS) -> RecordSear
             terms += [_literal(phrase, decoder) for phrase in _phrases(text[words[0].start() : words[-1].end()])]
         else:
             terms += filter(None, (_operator_term(word, decoder) for word in words))
-    return RecordSearch(terms, _field_hint(text)) if terms else None
+    return RecordSearch(terms, _field_hint(text), decoder) if terms else None
 
 
 def _field_hint(text: str) -> str:

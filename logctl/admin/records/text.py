@@ -11,7 +11,8 @@ null is null: no key, a tombstone. An object, a list or a number in place of a
 string stands for its own JSON text, and its numbers keep their digits (files/exact_json).
 
 A value that a schema decoded is its JSON document, beside "value_schema_id" and, for Protobuf, "value_message";
-likewise a key. Beside a schema id, null is an encoded null and no tombstone.
+likewise a key. Beside a schema id, null is an encoded null and no tombstone. "value_encoding": "avro-json" marks a
+document in Avro's own JSON encoding.
 """
 
 from __future__ import annotations
@@ -29,6 +30,8 @@ from logctl.common.errors import UsageError
 from logctl.common.files.spreadsheets import marked
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record, RecordRun
 
+_AVRO_JSON: Final = "avro-json"
+
 
 class DecodedJson(bytes):
     """The JSON text of a key or value that has a schema. `message`: the name of its Protobuf message.
@@ -37,12 +40,26 @@ class DecodedJson(bytes):
     schema_id: int | None = None
     message = ""
     document: Any = None
+    is_avro_json = False
 
     @classmethod
     def of(cls, text: bytes, schema_id: int | None = None, message: str = "") -> DecodedJson:
         found = cls(text)
         found.schema_id, found.message = schema_id, message
         return found
+
+
+class DescribedBytes(bytes):
+    """A stored key or value with what else selects its schema. `id_header`: the record header with its schema id."""
+
+    part = "value"
+    id_header: bytes | None = None
+
+    @classmethod
+    def of(cls, data: bytes, part: str, id_header: bytes | None) -> DescribedBytes:
+        described = cls(data)
+        described.part, described.id_header = part, id_header
+        return described
 
 
 class DecodedNumber(bytes):
@@ -209,14 +226,16 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
         if message is not None or item.get(f"{name}_schema_id") is not None:
             raise UsageError(f"line {number}: {name}_schema_id must be the id of a schema in the registry")
         return _bytes_of(item, name, number)
-    if item.get(f"{name}_encoding") is not None:
+    if item.get(f"{name}_encoding") not in (None, _AVRO_JSON):
         hint = f"give the {name} as JSON, or omit {name}_schema_id and the schema options to write the bytes unchanged"
         raise UsageError(f"line {number}: the field {name}_encoding cannot be combined with a schema", hint)
     if not isinstance(message, str | None):
         raise UsageError(f"line {number}: {name}_message must be the name of a Protobuf message")
     if name not in item or (item[name] is None and schema_id < 0):
         return None
-    return DecodedJson.of(_json_of(item[name]), schema_id if schema_id >= 0 else None, message or "")
+    document = DecodedJson.of(_json_of(item[name]), schema_id if schema_id >= 0 else None, message or "")
+    document.is_avro_json = item.get(f"{name}_encoding") == _AVRO_JSON
+    return document
 
 
 def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
@@ -324,6 +343,8 @@ def _decoded_fields(name: str, value: DecodedJson) -> dict[str, Any]:
     from logctl.common.files import exact_json
 
     fields = {name: exact_json.loads(value.decode())}
+    if value.is_avro_json:
+        fields[f"{name}_encoding"] = _AVRO_JSON
     if value.schema_id is not None:
         fields[f"{name}_schema_id"] = value.schema_id
         fields |= {f"{name}_message": value.message} if value.message else {}

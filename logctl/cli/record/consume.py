@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from logctl.cli.record import schema_options as schema
 from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
 from logctl.cli.shell.command import streaming
 from logctl.common.durations import parse_duration_s
@@ -198,6 +199,10 @@ def consume_command(
     value_form: ValueFormat = Form.STRING,
     decode: Decode = False,
     decode_key: DecodeKey = False,
+    schema_file: schema.SchemaFile = None,
+    key_file: schema.KeySchemaFile = None,
+    proto_path: schema.ProtoPath = None,
+    avro_json: schema.AvroJson = False,
     shape: Shape = None,
     formatter: FormatterProperty = None,
     isolation: IsolationLevel = Isolation.UNCOMMITTED,
@@ -223,11 +228,13 @@ def consume_command(
     keep, words = _filtered(session, Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert), search)
     flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
     printed = _printed(form, shape, formatter, flags, null_value)._replace(searched=words)
-    decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode})
+    folders = schema.checked_proto_path(session, proto_path, [key_file, schema_file])
+    reading = schema.SchemaReading({"key": key_file, "value": schema_file}, folders, avro_json)
+    decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode}, reading)
     span = "beginning" if from_beginning else start, stop
     options = _with_offsets(_options(session, span, partitions, at_most, isolation, follow, idle), offsets, group)
     chosen, matches = _topics(session, topics, named, include)
-    printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags)
+    printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags, reading)
     return read_records(session, group, chosen, options._replace(keep=keep, wants_topic=matches), printed, count)
 
 
@@ -242,22 +249,33 @@ def _filtered(session: Session, filters: Filters, search: str | None) -> tuple[K
     return keep, " and ".join(filter(None, (words, *filters.pattern_words())))
 
 
-def _decoded_parts(form: RecordForm, flags: dict[str, str], wanted: dict[str, bool]) -> list[str]:
+def _decoded_parts(
+    form: RecordForm, flags: dict[str, str], wanted: dict[str, bool], reading: schema.SchemaReading
+) -> list[str]:
     """Return the parts to decode. Raises UsageError for a format that shows stored bytes instead."""
     from logctl.admin.records.numbers import NUMBER_FORMATS
 
+    wanted = {part: is_wanted or reading.files[part] is not None for part, is_wanted in wanted.items()}
+    if reading.avro_json and not any(wanted.values()):
+        raise UsageError("--avro-json needs a schema", "add --decode or --schema-file")
     for part, is_wanted in wanted.items():
         chosen = flags.get(part, "string")
         if is_wanted and (chosen not in ("string", "json") or form is RecordForm.RAW):
             other = "-o raw" if form is RecordForm.RAW else f"--{part}-format {chosen}"
-            raise UsageError(f"{'--decode-key' if part == 'key' else '--decode'} cannot be combined with {other}")
+            by_id, by_file = ("--decode-key", "--key-schema-file") if part == "key" else ("--decode", "--schema-file")
+            raise UsageError(f"{by_file if reading.files[part] else by_id} cannot be combined with {other}")
         if chosen in NUMBER_FORMATS and form is RecordForm.RAW:
             raise UsageError(f"--{part}-format {chosen} cannot be combined with -o raw")
     return [part for part, is_wanted in wanted.items() if is_wanted]
 
 
 def _with_decoding(
-    session: Session, printed: Printed, topics: list[str], decoded: list[str], flags: dict[str, str] | None
+    session: Session,
+    printed: Printed,
+    topics: list[str],
+    decoded: list[str],
+    flags: dict[str, str] | None,
+    reading: schema.SchemaReading,
 ) -> Printed:
     """Add what turns keys and values into text, if any need that. `flags` is None for stored bytes."""
     from logctl.admin.records.numbers import NUMBER_FORMATS
@@ -274,7 +292,7 @@ def _with_decoding(
         return printed
     from logctl.cli.record.decoded import RecordDecoding
 
-    return printed._replace(decoding=RecordDecoding(session, topics, decoded, forms_of))
+    return printed._replace(decoding=RecordDecoding(session, topics, decoded, forms_of, reading))
 
 
 def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:

@@ -15,7 +15,7 @@ from logctl.admin.contexts.services import service_of
 from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_view import record_view
-from logctl.admin.records.schemas import SchemaUnavailable
+from logctl.admin.records.schemas import RecordSchemas, SchemaUnavailable
 from logctl.admin.records.text import DecodedJson, Forms, Undecodable
 from logctl.admin.records.topic_formats import TopicFormat
 from logctl.admin.wording import counted
@@ -25,6 +25,7 @@ from logctl.services.registry.plugin import REGISTRY
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.browse import Record
+    from logctl.cli.record.schema_options import SchemaReading
     from logctl.client.consumer import ConsumeOptions, Delivered
 
 
@@ -33,17 +34,26 @@ class RecordDecoding:
     UsageError if a topic needs a registry or a schema file, and neither is known."""
 
     def __init__(
-        self, session: Session, topics: Sequence[str], parts: Sequence[str], forms_of: Callable[[str], Forms]
+        self,
+        session: Session,
+        topics: Sequence[str],
+        parts: Sequence[str],
+        forms_of: Callable[[str], Forms],
+        reading: SchemaReading,
     ) -> None:
         view = record_view(*record_settings(session.target, session.connection_settings)).connect(session)
-        if parts and not view.schemas.has_file and not all(map(internal_reader, topics)):
+        self._of_files = {
+            part: RecordSchemas(file, proto_path=reading.proto_path) for part, file in reading.files.items() if file
+        }
+        self._avro_json = reading.avro_json
+        if parts - self._of_files.keys() and not view.schemas.has_file and not all(map(internal_reader, topics)):
             service_of(session, REGISTRY)
 
         @cache
         def format_of(topic: str) -> TopicFormat:
             forms = forms_of(topic)
             is_bytes = not {"hex", "base64"}.isdisjoint(forms)
-            return TopicFormat(forms, internal_reader(topic) if parts and not is_bytes else None)
+            return TopicFormat(forms, internal_reader(topic) if parts and not (is_bytes or self._of_files) else None)
 
         self._format_of = format_of
         self._parts = parts
@@ -71,16 +81,18 @@ class RecordDecoding:
         is_internal = topic_format.internal is not None and not topic_format.numbers
         has_schemas = self._schemas.has_registry or self._schemas.has_file
         if not (is_internal and (isinstance(record.key, DecodedJson) or not has_schemas)):
-            by_schema: dict[str, Any] = {part: self._decoded(getattr(stored, part)) for part in self._parts}
+            by_schema: dict[str, Any] = {part: self._decoded(stored, part) for part in self._parts}
             record = (stored if is_internal else record)._replace(**by_schema)
         if self._masked is None:
             return record
         masked = self._masked(record)
         return masked._replace(key=_after_masks(record.key, masked.key), value=_after_masks(record.value, masked.value))
 
-    def _decoded(self, data: bytes | None) -> Any:
+    def _decoded(self, stored: Record, part: str) -> Any:
+        schemas = self._of_files.get(part, self._schemas)
+        data = getattr(schemas.described(stored), part)
         try:
-            return None if data is None else self._schemas.decode(data)
+            return None if data is None else schemas.decode(data, avro_json=self._avro_json)
         except SchemaUnavailable as error:
             raise error.cause from None
         except ValueError as error:

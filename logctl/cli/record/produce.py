@@ -155,6 +155,11 @@ def produce_command(
     key_version: schema.KeyVersion = None,
     key_schema_id: schema.KeySchemaId = None,
     key_message: schema.KeyMessage = None,
+    schema_file: schema.SchemaFile = None,
+    key_file: schema.KeySchemaFile = None,
+    proto_path: schema.ProtoPath = None,
+    avro_json: schema.AvroJson = False,
+    id_place: schema.SchemaIdIn = None,
 ) -> int:
     """Write records: each line of the input is a value.
 
@@ -171,14 +176,15 @@ def produce_command(
       logctl record produce orders orders.txt --transactional-id import-orders
       echo '{"id": 7}' | logctl record produce orders --encode
     """
-    of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message)
-    schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message)
+    of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message, key_file)
+    schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
+    style = schema.StyleFlags(avro_json, id_place, proto_path)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, inputs = _topic_and_files(topic, named, files or [])
     source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
     timeout_ms = _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
-    source = _with_encoders(session, topic, source, json_lines, schemas, (key_form, value_form))
+    source = _with_encoders(session, topic, source, json_lines, schemas, style, (key_form, value_form))
     return _write(session, topic, options, source, transactional_id, timeout_ms)
 
 
@@ -203,6 +209,7 @@ def _with_encoders(
     source: Source,
     is_json: bool,
     schemas: Sequence[schema.SchemaFlags],
+    style_flags: schema.StyleFlags,
     flags: Sequence[InputForm | None],
 ) -> Source:
     """Return the source with the encoding of its schemas and numbers. Raises UsageError."""
@@ -217,7 +224,9 @@ def _with_encoders(
                 raise UsageError(f"--{part.part}-format {form} cannot be combined with a schema for {part.part}s")
             numbers[part.part] = form
     has_schemas = is_json or any(part.is_given for part in schemas)
-    by_schema = schema.record_encoder(session, topic, *schemas) if has_schemas else None
+    by_schema = None
+    if has_schemas or any(style_flags):
+        by_schema = schema.record_encoder(session, topic, schemas, style_flags.style(session, schemas, is_json))
     if not numbers:
         return source._replace(encode=by_schema)
 

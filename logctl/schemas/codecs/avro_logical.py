@@ -73,6 +73,8 @@ class _DecimalType(TypeCodec):
         if reader.is_avro_json:
             return self._base.read(reader)
         unscaled = int.from_bytes(self._base.read_bytes(reader), signed=True)
+        if reader.checks_precision and abs(unscaled) >= 10**self._precision:
+            raise DataMisfit(f"the Avro decimal has more than {self._precision} digits, the maximum precision")
         if unscaled.bit_length() > _READ_BITS_MAX:
             raise DataMisfit(f"the Avro decimal has more than {_READ_BITS_MAX:,} bits, logctl's safety limit")
         reader.spend(0, self._scale)

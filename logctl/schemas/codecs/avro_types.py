@@ -27,7 +27,6 @@ _VALUE_COST: Final = 16
 _COST_MIN: Final = 4 << 20
 _COST_MAX: Final = 96 << 20
 _COST_PER_BYTE: Final = 256
-_SHORT_INFINITIES: Final = {"INF": "Infinity", "-INF": "-Infinity"}
 
 
 class _Walk:
@@ -57,11 +56,12 @@ class AvroReader(_Walk):
     """`exact`: the document is reversible. Otherwise bytes are text or hexadecimal, and unions name no branch.
 
     `is_strict`: refuse invalid UTF-8, booleans above 1 and repeated map keys. Java's reader accepts these, but for
-    data without a schema id they are the evidence of a wrong schema."""
+    a schema from a file they are the evidence of a wrong schema."""
 
     def __init__(self, data: bytes, *, exact: bool, is_strict: bool, is_avro_json: bool) -> None:
         super().__init__(min(_COST_MAX, _COST_MIN + _COST_PER_BYTE * len(data)), is_avro_json)
         self.is_strict = is_strict
+        self.checks_precision = False
         self.data = data
         self.position = 0
         self.exact = exact
@@ -206,16 +206,13 @@ class FloatingType(TypeCodec):
         return codec.shortest_float(number) if self.name == "float" else number
 
     def write(self, writer: AvroWriter, value: Any) -> None:
-        number = value
-        if writer.is_avro_json and isinstance(value, str):
-            number = codec.floating(_SHORT_INFINITIES.get(value, value), 64)
-        elif (
-            writer.is_avro_json
-            and not writer.in_default
-            and math.isfinite(float(codec.exact_number(value, "a number")))
-        ):
-            number = float(codec.exact_number(value, "a number"))  # rounded, as by Java
-        elif not (writer.in_default and isinstance(value, float)):
+        if writer.in_default and isinstance(value, float):
+            number = value
+        elif writer.is_avro_json and codec.is_number(value):  # rounded, as by Java
+            number = float(codec.exact_number(value, "a number"))
+            if math.isinf(number):
+                raise DataMisfit(f"{codec.shown(value)} is too large for a {self.name}")
+        else:
             number = codec.floating(value, 8 * self._layout.size)
         try:
             writer.data += self._layout.pack(number)

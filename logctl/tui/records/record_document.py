@@ -125,7 +125,7 @@ def record_document(
     record: Record, decoder: PayloadDecoder, forms: Mapping[str, str], check: Callable[[], None]
 ) -> RecordDocument:
     """`forms`: of "key" and "value"."""
-    document = RecordDocument(check)
+    document, record = RecordDocument(check), decoder.described(record)
     document.add(_label("time"), (iso_time(record.timestamp) if record.timestamp >= 0 else UNKNOWN, ""))
     _add_payload(document, "key", record.key, decoder, forms["key"])
     for name, data in record.headers:

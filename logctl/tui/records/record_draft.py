@@ -99,16 +99,15 @@ class DraftSource(NamedTuple):
         latest of the topic's subject. Asks the registry. Raises UsageError for JSON that does not fit."""
         from logctl.admin.records.encoding import PayloadEncoder, SchemaChoice
 
-        record, notes = self.edited(draft), []
+        record, notes, original = self.edited(draft), [], schemas.described(self.record)
         for part in self.to_encode(draft):
-            before, subject = _decoded(getattr(self.record, part), schemas), f"{draft.target().topic}-{part}"
+            before, subject = _decoded(getattr(original, part), schemas), f"{draft.target().topic}-{part}"
             choice = SchemaChoice(subject) if before is None else SchemaChoice("", None, before.schema_id)
             encoder, text = PayloadEncoder(schemas, choice), getattr(record, part)
             try:
-                data = encoder.encode(text, "" if before is None else before.message)
+                record = encoder.encoded(record, part, "" if before is None else before.message)
             except ValueError as error:
                 raise UsageError(encoder.misfit(part, error)) from None
-            record = record._replace(key=data) if part == "key" else record._replace(value=data)
             notes.append(f"the {part} is encoded with schema id {encoder.schema.id}: {text.decode()[:200]}")
         return record, notes
 
@@ -127,16 +126,17 @@ def source_of(
 ) -> DraftSource:
     """Data with a schema id is edited as JSON if `schemas` can decode it without a request. Other data that a schema
     describes is edited as hexadecimal, like any binary value."""
-    has_schema = record.value is not None and decoder.has_schema(record.value)
+    described = decoder.described(record)
+    has_schema = described.value is not None and decoder.has_schema(described.value)
     key = _field(record.key, one_line=True) if record.key is not None else DraftField()
     text = headers_text(record.headers)
     is_editable = text is not None and len(text) <= EDITED_BYTES_MAX
     locked = "the record's headers cannot be edited and will be sent unchanged"
     headers = DraftField(text or "") if is_editable else DraftField(locked=locked)
     value = _field(record.value, form=HEX if has_schema else "")
-    if (decoded := _decoded(record.key, schemas)) is not None:
+    if (decoded := _decoded(described.key, schemas)) is not None:
         key = DraftField(_neutral_json(decoded), SCHEMA)
-    if (decoded := _decoded(record.value, schemas)) is not None:
+    if (decoded := _decoded(described.value, schemas)) is not None:
         value = DraftField(as_text(decoded, JSON) or _neutral_json(decoded), SCHEMA)
     return DraftSource(record, RecordDraft(topic, str(partition), key, headers, value), has_schema)
 
@@ -190,7 +190,7 @@ def converted(field: DraftField, form: str, *, one_line: bool = False, original:
 
 def check_schema(source: DraftSource, record: Record, decoder: PayloadDecoder) -> None:
     """Raises UsageError if an edit has made a value undecodable. May ask the schema registry."""
-    before, after = source.record.value, record.value
+    before, after = decoder.described(source.record).value, decoder.described(record).value
     if not source.has_schema or before is None or after is None or after == before or _why_not(before, decoder):
         return
     if reason := _why_not(after, decoder):

@@ -33,7 +33,7 @@ NULL: Final = "null"
 
 def row(name: str, browsed: BrowsedRecord, decoder: PayloadDecoder) -> Item:
     """`record` has the record itself, `value_start` more of the value than its cell. `fields`: see `add_fields`."""
-    record = browsed.readable
+    record = decoder.described(browsed.readable)
     length = CUT_BYTES - 1 if browsed.is_cut else DETAIL_LENGTH  # less than is kept, which may end inside a character
     start = None if record.value is None else decoder.prefix(record.value, length)
     return {
@@ -75,7 +75,7 @@ def add_fields(item: Item, fields: Mapping[str, RecordField], decoder: PayloadDe
 
 def _field_text(browsed: BrowsedRecord, field: RecordField, decoder: PayloadDecoder) -> str | None:
     """None if the record has no such field."""
-    record = browsed.readable
+    record = decoder.described(browsed.readable)
     if field.part == HEADER:
         values = [value for name, value in record.headers if name == field.header]
         return cell_text(values[-1], _FIELD_LENGTH, decoder) if values else None

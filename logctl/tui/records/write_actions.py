@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 def write_new(app: DashboardApp, browsing: TopicBrowsing) -> None:
     """The value is expected to be JSON if that of the last record is, and to have a schema if that has one."""
     is_json = bool(browsing.items) and browsing.items[-1]["value"].startswith(OPENING)
-    last = browsing.items[-1]["record"].record.value if browsing.items else None
+    last = browsing.schemas.described(browsing.items[-1]["record"].record).value if browsing.items else None
     has_schema = last is not None and browsing.schemas.is_loaded(last)
     source = new_source(browsing.topic, browsing.partition, SCHEMA if has_schema else JSON if is_json else TEXT)
     source = source.with_numbers(browsing.format.numbers)

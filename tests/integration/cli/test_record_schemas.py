@@ -7,6 +7,7 @@ from base64 import b64decode, b64encode
 from datetime import UTC, datetime
 from decimal import Decimal
 from functools import partial
+from pathlib import Path
 
 import pytest
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
@@ -154,7 +155,11 @@ def test_a_line_that_does_not_fit_ends_the_input(logctl, record, registry, topic
 @pytest.mark.parametrize(
     ("flags", "line", "code", "message"),
     [
-        (("--encode",), "\n", 2, "line 1: the value is empty"),
+        (("--encode",), '\n\n{"n":1}', 2, "line 1: the value is empty"),
+        (("--avro-json",), "{}", 2, "--avro-json needs a schema"),
+        (("--schema-id-in", "header"), "{}", 2, "--schema-id-in needs a schema id"),
+        (("--encode", "-I", "."), "{}", 2, "--proto-path needs a .proto file"),
+        (("--schema-file", "a.proto", "--subject", "s"), "{}", 2, "--schema-file cannot be combined with --subject"),
         (("--encode",), "n=1", 2, "the text is not JSON"),
         (("--subject", "absent"), "{}", 1, "the schema registry has no subject absent"),
         (("--schema-id", "1", "--subject", "s"), "{}", 2, "--schema-id cannot be combined with --subject"),
@@ -227,3 +232,65 @@ def test_masks_match_a_protobuf_field_by_either_name(record, registry, topic, ru
     for flags in (["--decode"], []):
         masked = record("consume", topic, *flags, "-X", f"logctl.mask={rule}")
         assert masked == (0, '{"pay_by":{"card_no":"***"}}\n', "")
+
+
+@pytest.mark.parametrize(
+    ("flags", "text"), [(["--encode"], '{"n":1}'), (["--value-format", "int"], "1"), (["-K:"], "k:v")]
+)
+def test_invalid_empty_lines_at_the_end_are_ignored(record, registry, topic, flags, text):
+    registry.register(f"{topic}-value", NUMBER)
+    assert record("produce", topic, *flags, stdin=f"{text}\n\n\n").code == 0
+    assert record("produce", topic, "--encode", "-Z", "", stdin="\n").code == 0
+    assert [value is None for _, value in read_bytes(record, topic)] == [False, True]
+
+
+def test_avro_s_json_encoding_is_marked_in_json_records(record, registry, topic):
+    prefix = b"\0" + registry.register(f"{topic}-value", '["null","bytes"]').to_bytes(4)
+    assert record("produce", topic, "--encode", "--avro-json", stdin='{"bytes":"test"}').code == 0
+    assert record("consume", topic, "--decode", "--avro-json").out == '{"bytes":"test"}\n'
+    items = record("consume", topic, "--decode", "--avro-json", "-o", "json").out
+    assert record("produce", topic, "--json", stdin=items).code == 0
+    assert read_bytes(record, topic) == [(None, prefix + b"\2\x08test")] * 2
+
+
+def test_a_proto_file_needs_no_registry(logctl, topic, tmp_path):
+    file = tmp_path / "shop.proto"
+    file.write_text('syntax = "proto3"; message Key { string id = 1; } message Order { int32 n = 1; }')
+    record, flags = partial(logctl, "record"), ("--key-schema-file", str(file), "--schema-file", f"{file}:Order")
+    assert record("produce", topic, "-K", " ", *flags, stdin='{"id":"k"} {"n":7}').code == 0
+    assert read_bytes(record, topic) == [(b"\x0a\1k", b"\x08\7")]
+    assert record("consume", topic, *flags, "--format", "%k %s") == (0, '{"id":"k"} {"n":7}', "")
+    wrong = record("consume", topic, "--schema-file", str(file))
+    assert (wrong.code, "FILE:MESSAGE" in wrong.err) == (4, True)
+
+
+JAVA = json.loads(Path(__file__).with_name("id_headers_of_java.json").read_text())
+
+
+@pytest.mark.parametrize("case", JAVA["cases"], ids=lambda case: case["schema"]["schemaType"])
+def test_schema_ids_in_headers_as_java_writes_them(logctl, record, registry, topic, case):
+    """The Avro value begins with a zero byte, and one Protobuf value is empty."""
+    items = "\n".join(map(json.dumps, case["records"]))
+    for header, schema in zip(case["records"][0]["headers"], ({"schema": '"string"'}, case["schema"]), strict=True):
+        subject = f"{topic}-{header['key'].split('_')[2]}"
+        guid = registry.call("POST", f"/subjects/{subject}/versions", schema)["guid"]
+        items = items.replace(header["value"][2:34], guid.replace("-", ""))
+    assert record("produce", topic, "--json", stdin=items).code == 0
+    both, lines = ("--decode", "--decode-key"), "".join(f"{line}\n" for line in case["decoded"])
+    assert record("consume", topic, *both, "--format", "%k %s\\n") == (0, lines, "")
+    assert record("consume", topic, "--search", "$.card=4111", "--count").out == "1\n"
+    for flags in (both, ()):
+        masked = record("consume", topic, *flags, "-n", "1", "-o", "json", "-X", "logctl.mask=$.card").out
+        assert ("***" in masked, "card" in masked, "__value_schema_id" in masked) == (True, True, False)
+    for masks, card in (((), "4111"), (("--mask", "$.card"), "***")):
+        query = f'SELECT _key, card FROM "{topic}" LIMIT 1'
+        rows = logctl("sql", query, "-o", "json", *masks, "--registry", registry.url)
+        assert json.loads(rows.out)["rows"] == [{"_key": '"k"', "card": card}], rows.err
+
+    items = record("consume", topic, *both, "-o", "json").out
+    assert record("produce", topic, "--json", stdin=items).code == 0
+    flags = "--encode", "--encode-key", "--schema-id-in", "header", "-K", " ", *case["flags"]
+    assert record("produce", topic, *flags, stdin=lines).code == 0
+    stored = record("consume", topic, "-o", "json").out
+    parts = [[item[name] for name in ("key", "value", "headers")] for item in map(json.loads, stored.splitlines())]
+    assert parts == parts[: len(case["records"])] * 3

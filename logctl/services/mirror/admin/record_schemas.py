@@ -5,7 +5,7 @@ record reaches the target before its schema does. `mirror verify` checks every c
 newest records of each partition.
 
 A key or value that starts with a zero byte is taken for Confluent's wire format. A 64-bit integer starts like that too,
-so data of 8 bytes needs further evidence.
+so data of 8 bytes needs further evidence. An id header takes the place of the prefix; a guid there is not checked.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError
+from logctl.schemas.codecs.id_headers import id_header
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.schemas.registry_loader import MissingReference, SchemaLoader
@@ -70,6 +71,8 @@ def _read_uses(
     for portion in (event for event in reader.events() if isinstance(event, Portion)):
         for record in (record for records, _ in reader.records(portion) for record in records):
             for part, data in (("key", record.key), ("value", record.value)):
+                if data is not None and record.headers and (header := id_header(record.headers, part)) is not None:
+                    data = header + data  # a guid does not begin with a zero byte
                 if not data or data[0] or len(data) < _HEADER_BYTES:
                     continue
                 schema_id = int.from_bytes(data[1:_HEADER_BYTES])

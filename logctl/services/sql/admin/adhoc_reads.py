@@ -183,6 +183,9 @@ class AdhocReads:
                     self.offsets_read += sum(reader.positions.values()) - before
                     reader.fetch_bytes = min(_FETCH_BYTES, 16 * reader.fetch_bytes)
                 for _, chunk in polled:
+                    if chunk.id_headers is not None and self.has_registry:
+                        wanted = [part for part, is_read in (("key", parts.keys), ("value", parts.values)) if is_read]
+                        chunk = self.schemas.with_ids(chunk, wanted)
                     if self._masked is None:
                         yield MaskedChunk(chunk, None)
                     else:

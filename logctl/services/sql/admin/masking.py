@@ -42,8 +42,8 @@ def chunk_masker(session: Session, options: SqlOptions, schemas: Callable[[], Sq
         return None
     from logctl.admin.records.record_view import record_view
 
-    schema_file = record_settings(session.target, session.connection_settings).schema_file
-    return ChunkMasker(rules, record_view(rules, schema_file).connect(session), schemas)
+    settings = record_settings(session.target, session.connection_settings)._replace(masks=rules)
+    return ChunkMasker(rules, record_view(*settings).connect(session), schemas)
 
 
 class ChunkMasker:
@@ -60,6 +60,8 @@ class ChunkMasker:
 
     def mask(self, chunk: RecordChunk) -> tuple[RecordChunk, MaskedSchemas | None]:
         """The second result is about the values."""
+        if chunk.id_headers is not None and self._codecs.has_registry:
+            chunk = self._schemas().with_ids(chunk)
         if chunk.headers is not None:
             stored = (read_header_section(section) if section else () for section in chunk.headers.to_list())
             sections = [header_section(self._masked(Record(0, 0, None, None, one)).headers) for one in stored]

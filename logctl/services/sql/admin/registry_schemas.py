@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Collection, Sequence
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
 from logctl.common.errors import OperationFailed
 from logctl.schemas.codecs.codec import RegisteredCodec
+from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.services.registry.plugin import REGISTRY
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 from logctl.services.sql.model.formats.column_types import ColumnType, row_type
+from logctl.services.sql.model.formats.json_rewriting import is_json
 from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
 from logctl.services.sql.model.schema_columns import (
     ADHOC_TYPES,
@@ -24,14 +26,17 @@ from logctl.services.sql.model.schema_columns import (
     with_types,
 )
 from logctl.services.sql.model.schemas import DecodedColumn, FieldPath, SqlSchemas
+from logctl.wire.records import read_header_section
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.schemas.avro.types import AvroType
-    from logctl.wire.record_chunk import BinaryColumn
+    from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 _HEADER_BYTES: Final = 5
 _SCHEMAS_KEPT: Final = 256
+_UNKNOWN_ID: Final = (1 << 32) - 1
+"""Stands for an id header that names no schema of the registry, whose ids have 31 bits."""
 _ROWS_AT_ONCE_MIN: Final = 2000
 """Fewer records are decoded in less time than DuckDB needs to plan a statement."""
 _FORMATS: Final[dict[str, DataFormat]] = {"AVRO": "AVRO", "PROTOBUF": "PROTOBUF", "JSON": "JSON_SR"}
@@ -54,7 +59,8 @@ class _SchemaReader:
         if registered.schema_type == "AVRO":
             from logctl.schemas.codecs.avro_json import avro_to_json
 
-            self.to_json = avro_to_json(registered.schema.root, codec)
+            # A longer decimal would silently become NULL in its DECIMAL column.
+            self.to_json = avro_to_json(registered.schema.root, codec.within_precision())
         elif registered.schema_type == "PROTOBUF":
             from logctl.schemas.codecs.protobuf_json import ProtobufDocuments
 
@@ -104,6 +110,32 @@ class _RegistrySchemas:
         anonymous = ANONYMOUS_KEY if subject.endswith("-key") else ANONYMOUS_VALUE
         return _FORMATS[latest.schema_type], as_columns(_root_type(latest), anonymous, DECLARED_TYPES)
 
+    def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
+        if chunk.id_headers is None:
+            return chunk
+        sections = chunk.id_headers.to_list()
+        headers = {section: read_header_section(section) if section else () for section in set(sections)}
+        columns: dict[str, Any] = {"id_headers": None}
+        prefix_of = cache(self._prefix)
+        for part in parts:
+            ids = {section: id_header(entries, part) for section, entries in headers.items()}
+            rows = getattr(chunk, f"{part}s").to_list()
+            for row, (payload, section) in enumerate(zip(rows, sections, strict=True)):
+                if payload is None or (header := ids[section]) is None:
+                    continue
+                # A JSON object needs no schema, and may have inherited the header from the record that it was made of.
+                if not (payload.startswith(b"{") and is_json(payload)):
+                    rows[row] = prefix_of(header) + payload
+            columns[f"{part}s"] = chunk.keys.from_list(rows)
+        return chunk._replace(**columns)
+
+    def _prefix(self, header: bytes) -> bytes:
+        try:
+            schema, indexes = HeaderId.parse(header)
+            return HeaderId(self._registry().id_of(schema), indexes).to_bytes()
+        except (ValueError, UnusableSchema):
+            return HeaderId(_UNKNOWN_ID).to_bytes()
+
     def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
         at_once = self._at_once(payloads) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
         if at_once is not None and (at_once.is_present == payloads.is_present).all():
@@ -152,6 +184,8 @@ class _RegistrySchemas:
             return self._reader(schema_id).to_json
         except UnusableSchema as error:
             reason = error.message
+            if schema_id == _UNKNOWN_ID:
+                reason = "the record's schema id header names no schema of the schema registry"
 
         def refuse(payload: bytes) -> str:
             raise ValueError(reason)

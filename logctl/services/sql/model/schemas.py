@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 
 if TYPE_CHECKING:
-    from logctl.wire.record_chunk import BinaryColumn
+    from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 FieldPath = tuple[str, ...]
 """The names that lead into a document; an empty name stands for the items of an array."""
@@ -38,6 +38,9 @@ class SqlSchemas(Protocol):
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
         """The format and the fields of the latest version; None if there is no such subject."""
+
+    def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
+        """Return the chunk with the schema ids of its `id_headers` in front of these parts, as `to_json` needs them."""
 
     def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
         """Decode each payload that starts with a schema id. Other payloads stay as they are."""

@@ -6,6 +6,7 @@ import json
 import random
 from contextlib import suppress
 from io import BytesIO
+from pathlib import Path
 
 import fastavro
 import pytest
@@ -68,6 +69,7 @@ LIST = record("Node", next=["null", "Node"])
         (["int", "long"], ("long", 5), '{"long":5}'),
         (["int", "long"], 2**40, str(2**40)),
         (["string", "bytes"], b"abc", '{"bytes":"YWJj"}'),
+        (["string", MONEY], b"09", '{"bytes":"123.45"}'),
         (["string", "double"], float("nan"), '{"double":"NaN"}'),
         (TWINS, ("a.Card", {"n": 1}), '{"n":1}'),
         (TWINS, ("a.Cash", {"n": 1}), '{"a.Cash":{"n":1}}'),
@@ -99,6 +101,10 @@ def test_avro_is_printed_so_that_the_same_bytes_are_written_again(schema, stored
         (MILLIS, '"2026-01-31T12:00:00.0000001Z"', "is more precise than the type timestamp-millis allows"),
         (["null", record("R", name="string")], '{"nam":"x"}', '$.v.nam: the schema has no field "nam"; did you mean'),
         ({"type": "array", "items": record("R", n="int")}, '[{"n":1},{}]', "$.v[1].n: the field is missing"),
+        (["null", MONEY], '{"bytes":"09"}', "--avro-json"),
+        (["string", MONEY], '{"bytes":"09"}', "--avro-json"),
+        (["null", "bytes"], '{"bytes":"test"}', "--avro-json"),
+        (logical("string", "uuid"), '""', "$.v: expected a UUID"),
         (["null", "int"], '"x"', '$.v: "x" fits no branch of the union [null, int]'),
         (LIST, '{"next":' * 150 + "null" + "}" * 150, "nested more than 100 levels deep"),
     ],
@@ -108,6 +114,39 @@ def test_avro_that_does_not_fit_names_the_field(schema, text, message):
     with pytest.raises(ValueError, match=r"^field \$") as refusal:
         encode(avro(schema), f'{{"v":{text}}}')
     assert message in str(refusal.value)
+
+
+@pytest.mark.parametrize(
+    ("schema", "stored", "text"),
+    [
+        (logical("string", "uuid"), b"\0", '""'),
+        (logical("bytes", "decimal", precision=2, scale=1), b"\x0409", '"1234.5"'),
+    ],
+)
+def test_logical_types_are_not_validated_when_read(schema, stored, text):
+    assert decode(avro(schema), stored) == f'{{"v":{text}}}'
+
+
+def test_sql_is_told_of_a_decimal_that_its_column_cannot_hold():
+    with pytest.raises(ValueError, match="more than 2 digits"):
+        avro(logical("bytes", "decimal", precision=2)).within_precision().decode(b"\x0409")
+
+
+def test_avro_s_json_encoding_is_that_of_java():
+    """logctl also writes the default of a missing field and reads "NaN", both of which JsonDecoder refuses."""
+    lines = Path(__file__).with_name("avro_json_of_java.tsv").read_text(encoding="utf-8").split("\n")
+    for schema, given, stored, printed in (line.split("\t") for line in lines if line and line[0] != "#"):
+        codec = AvroCodec([schema], has_id=False).in_avro_json()
+        if stored != "refused":
+            assert json.loads(decode(codec, bytes.fromhex(stored)), parse_float=str) == json.loads(
+                printed, parse_float=str
+            )
+            assert given == "-" or encode(codec, given).hex() == encode(codec, printed).hex() == stored
+        elif given == '{"shop.pay.Card":{"n":1}}':
+            assert encode(codec, given) == b"\2\2\0"
+        else:
+            with pytest.raises(ValueError, match="expected"):
+                encode(codec, given)
 
 
 def test_a_missing_avro_field_gets_its_default():
@@ -214,7 +253,8 @@ def test_protobuf_indexes_must_select_a_message(protobuf, indexes):
 
 
 def test_damaged_data_is_refused_or_can_be_written_again(protobuf):
-    schema = record("R", a=TWINS, b=["null", MONEY, MILLIS, "float"], c={"type": "map", "values": ["string", "bytes"]})
+    wide = MONEY | {"precision": 99}  # digits beyond the precision are read, but not written
+    schema = record("R", a=TWINS, b=["null", wide, MILLIS, "float"], c={"type": "map", "values": ["string", "bytes"]})
     samples = [(avro(schema), '{"v":{"a":{"n":1},"b":1.5,"c":{"k":"some text"}}}'), (protobuf, ORDER)]
     chance, decoded = random.Random(1), 0
     for codec, text in samples * 400:
@@ -233,6 +273,7 @@ def test_json_keeps_its_digits_and_names_the_field():
     codec = json_schema({"properties": {"sums": {"items": {"type": "number", "multipleOf": 0.01}}}})
     text = '{"sums":[19.99,0.10,123456789012345678901234567890.01]}'
     assert decode(codec, encode(codec, text)) == text
+    assert decode(codec, b'{"a":1,"a":2}') == '{"a":2}'
     with pytest.raises(ValueError, match=r"field \$\.sums\[1\]: .*multiple of 0\.01"):
         encode(codec, '{"sums":[1,0.001]}')
 
@@ -260,3 +301,10 @@ def test_the_editor_keeps_a_record_s_schema_and_gives_a_new_record_the_latest():
         assert written(new_source("t", None, "schema"), '{"s": "x"}') == b"\0" + latest.to_bytes(4) + b"\2x"
         with pytest.raises(UsageError, match=r"the value does not fit the schema .* field \$\.n: expected an integer"):
             written(source, '{"n": "two"}')
+
+        headers = (("__value_schema_id", b"\1" + schemas.guid_of(first).bytes),)
+        original = Record(0, 0, None, b"\0", headers)
+        assert schemas.readable(schemas.described(original).value) == {"n": 0}
+        source = source_of("t", 0, original, PayloadDecoder(schemas), schemas)
+        edited = source.encoded(source.draft._replace(value=DraftField('{"n": 2}', "schema")), schemas)[0]
+        assert (edited.value, edited.headers) == (b"\4", headers)

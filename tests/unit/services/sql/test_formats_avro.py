@@ -58,7 +58,7 @@ def random_type(chance: random.Random, names, depth: int):
 
 def readers(schema, *, with_codec: bool = True):
     text = json.dumps(schema)
-    codec = AvroCodec([text])
+    codec = AvroCodec([text]).within_precision()
     compiled = avro_to_json(parse("AVRO", text).root, codec if with_codec else None)
     return (
         lambda data: json.loads(compiled(HEADER + data)),
@@ -98,14 +98,14 @@ def test_a_flat_schema_is_read_a_field_at_a_time_as_with_the_codec():
     schema = {"type": "record", "name": "R", "fields": fields}
     root, (_, general) = parse("AVRO", json.dumps(schema)).root, readers(schema)
     assert is_flat(root)
-    payloads = []
+    payloads, strict = [], AvroCodec([json.dumps(schema)], is_strict=True)
     for number in range(600):
         value = {f"f{index}": chance.choice(values) for index, (_, values) in enumerate(leaves)}
         fastavro.schemaless_writer(buffer := io.BytesIO(), schema, value)
         data, at = buffer.getvalue(), chance.randrange(buffer.tell())
         if number % 2:
             data = data[:at] + chance.randbytes(chance.randrange(3)) + data[at + chance.choice([1, 1, len(data)]) :]
-        if "UTF-8" not in str(outcome(general, data)):
+        if "UTF-8" not in str(outcome(strict.decode, data)):
             payloads.append(data)
     column = BinaryColumn.from_list([HEADER + data for data in payloads])
     documents = flat_to_json(root, column, np.ones(len(payloads), np.bool_)).to_list()

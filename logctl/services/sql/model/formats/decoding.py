@@ -19,7 +19,7 @@ from logctl.services.sql.model.formats import json_reading
 from logctl.services.sql.model.formats.column_types import row_type
 from logctl.services.sql.model.formats.json_rewriting import DocumentRewriter
 from logctl.services.sql.model.formats.payloads import to_objects, with_rows
-from logctl.services.sql.model.formats.rules import KAFKA_BYTES, WINDOW_BYTES, check_formats
+from logctl.services.sql.model.formats.rules import KAFKA_BYTES, SCHEMA_FORMATS, WINDOW_BYTES, check_formats
 from logctl.services.sql.model.formats.time_patterns import strptime_pattern
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
@@ -193,10 +193,11 @@ class RowDecoder:
         readers = (self._key, self._value)
         table = quote_name(f"{into}_marked")
         is_windowed = self._relation.window_size_ms is not None
-        keys = [_without_window(chunk.keys) if is_windowed else chunk.keys for chunk in chunks]
+        prefixed = list(map(self._with_ids, chunks))
+        keys = [_without_window(chunk.keys) if is_windowed else chunk.keys for chunk in prefixed]
         try:
             self._key.load(keys, self._schemas)
-            self._value.load([chunk.values for chunk in chunks], self._schemas)
+            self._value.load([chunk.values for chunk in prefixed], self._schemas)
             marked = self._run(database, chunks, table, is_rewritten=False)
             records = sum(chunk.rows for chunk in chunks)
             if marked and sum(reader.learn(marked, records) for reader in readers):
@@ -212,6 +213,13 @@ class RowDecoder:
             return UnreadableRecords(len(marked), partition, offset, self._reason(marked[0]))
         finally:
             self._key.payloads = self._value.payloads = []
+
+    def _with_ids(self, chunk: RecordChunk) -> RecordChunk:
+        formats = {"key": self._relation.key_format, "value": self._relation.value_format}
+        parts = [part for part, data_format in formats.items() if data_format in SCHEMA_FORMATS]
+        if chunk.id_headers is None or self._schemas is None or not parts:
+            return chunk
+        return self._schemas.with_ids(chunk, parts)
 
     def _run(
         self, database: duckdb.DuckDBPyConnection, chunks: Sequence[RecordChunk], table: str, *, is_rewritten: bool
