@@ -109,6 +109,6 @@ def pool_of(files: Iterable[FileDescriptorProto]) -> DescriptorPool:
         for file in files:
             pool.AddSerializedFile(file.SerializeToString())
     except (TypeError, ValueError) as error:
-        problem = str(error).removeprefix("Couldn't build proto file into descriptor pool: ")
+        problem = str(error).removeprefix("Couldn't build proto file into descriptor pool: ").strip()
         raise InvalidSchema(f"the Protobuf file descriptor is invalid: {shortened(problem, 400)}") from None
     return pool

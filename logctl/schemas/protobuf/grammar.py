@@ -81,7 +81,7 @@ class _Reader:
         tokens, file = self.tokens, self.file
         self._syntax()
         while tokens.token:
-            if not file.package and tokens.accept("package"):
+            if tokens.accept("package"):
                 file.package = tokens.name().removeprefix(".")
                 self._check_length("")
                 tokens.expect(";")
@@ -119,6 +119,8 @@ class _Reader:
     def _identifier(self) -> str:
         if not re.fullmatch(r"[\w-]+", self.tokens.token):
             raise self.tokens.expected("a name without dots")
+        if len(self.tokens.token) > MAX_NAME_LENGTH:
+            raise self.tokens.invalid(f"a Protobuf name is longer than {MAX_NAME_LENGTH} characters")
         return self.tokens.take()
 
     def _statements(self, scope: str) -> Iterator[None]:
@@ -222,8 +224,8 @@ class _Reader:
             member.label, member.type = _Field.LABEL_REPEATED, _Field.TYPE_MESSAGE
             self._entry(messages.add(), scope)
         name = self._identifier()
-        if len(name) > MAX_NAME_LENGTH:
-            raise tokens.invalid(f"the name of a Protobuf field is longer than {MAX_NAME_LENGTH} characters", position)
+        if name[0].isdigit():
+            raise tokens.invalid("the name of a field cannot begin with a digit", position)
         member.name = name.lower() if type_name == "group" else name
         tokens.expect("=")
         member.number = tokens.integer(-MAX_ENUM_NUMBER - 1, MAX_ENUM_NUMBER)
@@ -239,6 +241,8 @@ class _Reader:
 
     def _entry(self, entry: DescriptorProto, scope: str) -> None:
         entry.options.map_entry = True
+        if self.tokens.token not in _SCALARS.keys() - {"bytes", "float", "double"}:
+            raise self.tokens.expected("an integer type, bool or string as the key of a map")
         for number, (name, end) in enumerate((("key", ","), ("value", ">")), 1):
             position = self.tokens.position
             member = entry.field.add(name=name, number=number, label=_Field.LABEL_OPTIONAL)
@@ -267,7 +271,7 @@ class _Reader:
     def _service(self) -> None:
         tokens = self.tokens
         service = self.file.service.add(name=self._identifier())
-        for _ in self._statements(self._declare("", service.name)):
+        for _ in self._statements(""):
             if self._option_statement(service, ""):
                 continue
             tokens.expect("rpc")
@@ -334,9 +338,9 @@ class _Reader:
     def _option(self, owners: list[Any], scope: str) -> None:
         tokens, path = self.tokens, list[str]()
         while not (path and tokens.accept("=")):
-            if tokens.accept("("):
+            if opening := tokens.accept("(", "["):
                 path.append(f"({tokens.name()})")
-                tokens.expect(")")
+                tokens.expect(")" if opening == "(" else "]")
             elif re.fullmatch(r"[\w.-]+", tokens.token) and (not path or "." in (tokens.token[0], tokens.last[-1])):
                 path += filter(None, tokens.take().split("."))
             else:

@@ -98,9 +98,7 @@ def _set_field_property(option: WrittenOption) -> bool:
 
 
 def _bytes(literal: str) -> bytes:
-    if not literal.startswith('"'):
-        raise ValueError(literal)
-    return unescaped(literal[1:-1])
+    return unescaped(literal[1:-1] if literal.startswith('"') else literal)
 
 
 def _default(type_name: str, literal: str) -> str:

@@ -113,8 +113,7 @@ class _Linker:
 
     def _resolve_type(self, use: TypeUse) -> None:
         name = getattr(use.owner, use.attribute)
-        kinds = (_Field.TYPE_MESSAGE, _Field.TYPE_ENUM) if use.attribute == "type_name" else (_Field.TYPE_MESSAGE,)
-        full_name = self._resolve(name, use.scope, kinds)
+        full_name = self._resolve(name, use.scope, (_Field.TYPE_MESSAGE, _Field.TYPE_ENUM))
         if full_name is None:
             problem = f'"{shortened(name)}" is not defined'
             if self.missing:

@@ -74,7 +74,9 @@ class ProtobufSchema(Schema):
         self._options = OptionReader(self.files)
         self._displaced = displaced(self.file, linked.implied)
         is_ambiguous = bool(self._displaced) and impliable(self.file) <= linked.implied
-        self._counts_implied = is_ambiguous and _has_layout(text, self._print(linked.implied, gap=False))
+        self._counts_implied = is_ambiguous and any(
+            _has_layout(text, self._print(linked.implied, normalize, gap=False)) for normalize in (False, True)
+        )
         self.text = self._print(linked.implied, gap=not self._counts_implied)
         self._normalized_text = self._print(linked.implied, normalize=True, gap=not self._counts_implied)
         # A registry may store this text, which is longer than the given one, and must be able to parse it again.
@@ -144,12 +146,17 @@ class ProtobufSchema(Schema):
     def _shape(self, normalize: bool) -> str:
         """Returns a text that is equal for the forms of a schema in which each message has the same index.
 
-        Confluent's programs write oneofs after the other fields, and public imports after the other imports.
+        Confluent's programs write oneofs after the other fields, public imports after the other imports, and no empty
+        body of a method.
         """
         possible = impliable(self.file)
         file = in_index_order(self.file, possible)
         for _, message in messages_of(file):
             message.field.sort(key=lambda field: oneof_index(field) is not None)
+        for method in (method for service in file.service for method in service.method):
+            if not method.options.ListFields():
+                method.ClearField("options")
+        file.ClearField("weak_dependency")
         imports = file.dependency[: self._linked.written_imports]
         public = {imports[index] for index in file.public_dependency}
         imports.sort(key=public.__contains__)
