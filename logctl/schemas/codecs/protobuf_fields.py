@@ -28,7 +28,8 @@ _TEXTS: Final = {
     "google.protobuf.Duration": '"1.5s"',
     "google.protobuf.FieldMask": '"name,address.city"',
 }
-_STRUCT_FILE: Final = "google/protobuf/struct.proto"
+_FREE_JSON: Final = ("google.protobuf.Struct", "google.protobuf.Value", "google.protobuf.ListValue")
+"""Known by name, as in the library: where a record has such a type, its file is the schema and has another name."""
 _ANY: Final = "google.protobuf.Any"
 _BELOW_NANOSECONDS: Final = re.compile(r"\.[0-9]{9}0*[1-9]")
 
@@ -41,7 +42,7 @@ def checked_message(descriptor: Any, value: Any, depth: int = 0) -> Any:
         return _well_known_text(descriptor, value)
     if descriptor.file.name == WRAPPERS_FILE:
         return _single(descriptor.fields_by_name["value"], value, depth)
-    if descriptor.file.name == _STRUCT_FILE:
+    if descriptor.full_name in _FREE_JSON:
         return _free_json(value)
     if not isinstance(value, dict):
         raise expected(f"an object with the fields of {descriptor.full_name}", value)
@@ -136,7 +137,7 @@ def _single(field: Any, value: Any, depth: int) -> Any:
 
 
 def _enum(descriptor: Any, value: Any) -> Any:
-    if value is None and descriptor.file.name == _STRUCT_FILE:
+    if value is None and descriptor.full_name == "google.protobuf.NullValue":
         return None
     if not isinstance(value, str):
         return codec.integer(value, 32)
@@ -176,7 +177,7 @@ def _any(descriptor: Any, value: dict[str, Any], depth: int) -> dict[str, Any]:
         packed = descriptor.file.pool.FindMessageTypeByName(codec.utf8(url).decode().rpartition("/")[2])
     except (KeyError, DataMisfit):
         raise expected("the type URL of a message that the schema defines or imports", url).within("@type") from None
-    if packed.full_name not in (*_TEXTS, _ANY) and packed.file.name not in (_STRUCT_FILE, WRAPPERS_FILE):
+    if packed.full_name not in (*_TEXTS, *_FREE_JSON, _ANY) and packed.file.name != WRAPPERS_FILE:
         return {"@type": url, **checked_message(packed, fields, depth + 1)}
     if fields.keys() != {"value"}:
         raise DataMisfit(f"a Protobuf Any that holds a {packed.name} must have only the fields @type and value")
