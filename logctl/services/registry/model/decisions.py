@@ -158,9 +158,6 @@ def _with_inherited(request: Registration, earlier: Sequence[Version], number: i
     """A version without metadata or rules takes those of the version before. A requested version is noted in the
     metadata, which gives the schema an id of its own."""
     metadata, rule_set = normal_metadata(request.content.metadata), request.content.rule_set
-    if properties_of(metadata).get(VERSION_PROPERTY) not in (None, "0", "-1", str(number)):
-        message = f"The metadata property {VERSION_PROPERTY} is not the subject's next version, {number}"
-        raise RegistryError(Code.INVALID_SCHEMA, message)
     if earlier:
         metadata, rule_set = metadata or earlier[-1].content.metadata, rule_set or earlier[-1].content.rule_set
     if request.version is not None or VERSION_PROPERTY in properties_of(metadata):
@@ -312,7 +309,7 @@ def delete_config(state: RegistryState, subject: str | None) -> WriteDecision:
 def set_mode(state: RegistryState, subject: str | None, mode: str | None, force: bool) -> WriteDecision:
     """None removes the mode."""
     if mode is None:
-        return WriteDecision([TableChange(Key("MODE", subject), None)], {})
+        return WriteDecision([TableChange(Key("MODE", subject), None)], {"mode": None})
     if mode == "READONLY_OVERRIDE" and subject is not None:
         raise RegistryError(Code.INVALID_MODE, "READONLY_OVERRIDE is a global mode; use READONLY for a subject")
     is_new_import = mode == "IMPORT" and state.mode(subject) != "IMPORT" and not force
@@ -322,13 +319,13 @@ def set_mode(state: RegistryState, subject: str | None, mode: str | None, force:
     return WriteDecision([TableChange(Key("MODE", subject), {"mode": mode})], {"mode": mode})
 
 
-def delete_mode(state: RegistryState, subject: str | None) -> WriteDecision:
-    """The result is the mode that was set."""
-    if subject is not None and subject not in state.modes:
+def delete_mode(state: RegistryState, subject: str | None, recursive: bool = False) -> WriteDecision:
+    """The result is the mode that was set. `recursive`: with the global mode, the modes of all subjects are deleted."""
+    if subject is not None and subject not in state.modes and not recursive:
         raise RegistryError(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
-    return WriteDecision(
-        [TableChange(Key("MODE", subject), None)], {"mode": state.modes.get(subject, state.mode(None))}
-    )
+    owners = dict.fromkeys([subject, *state.modes] if recursive and subject is None else [subject])
+    mode = state.mode(None) if subject is None else state.modes.get(subject)
+    return WriteDecision([TableChange(Key("MODE", owner), None) for owner in owners], {"mode": mode})
 
 
 def _require_writable(state: RegistryState, subject: str | None) -> None:

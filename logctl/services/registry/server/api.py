@@ -44,16 +44,11 @@ class RawText(str):
 
 
 async def schema_by_id(registry: Registry, request: web.Request) -> Any:
-    """With `subject`, the response also names a version that has the id, if possible a version of that subject."""
-    versions = await _with_id(registry, request)
-    fields = {"guid": versions[-1].guid, **await _formatted(registry, request, versions[-1].content)}
-    if not request.query_string:
-        return fields
-    if "subject" in request.query:
-        subject = arguments.without_context(request.query["subject"])
-        named = max(versions, key=lambda version: (version.subject == subject, not version.deleted, version.version))
-        fields = {"subject": named.subject, "version": named.version, **fields}
-    if flag(request, "fetchMaxId"):
+    """The response names no subject and version, although Confluent's does: Python's client would cache the schema
+    under these, without its id and in the requested format."""
+    version = (await _with_id(registry, request))[-1]
+    fields = {"guid": version.guid, **await _formatted(registry, request, version.content)}
+    if request.query_string and flag(request, "fetchMaxId"):
         fields["maxId"] = registry.state.highest_id
     return fields
 
@@ -116,10 +111,9 @@ def _visible(request: web.Request, versions: Iterable[Version]) -> list[Version]
 
 
 async def _formatted(registry: Registry, request: web.Request, content: Content) -> dict[str, Any]:
-    """Only Protobuf has a serialized form that differs from its text."""
     fields = content.as_json()
-    if request.query_string and arguments.wants_serialized(request, content):
-        fields["schema"] = await registry.serialized(content)
+    if request.query_string and arguments.wants_other_format(request, content):
+        fields["schema"] = await registry.in_other_format(content)
     return fields
 
 
@@ -183,6 +177,8 @@ async def latest_with_metadata(registry: Registry, request: web.Request) -> Any:
 
 async def look_up(registry: Registry, request: web.Request) -> Any:
     wanted, deleted = await arguments.registration_of(request), flag(request, "deleted")
+    if wanted.content.text and not registry.state.versions(wanted.subject, deleted):
+        await registry.require_parsable(wanted)  # an invalid schema is reported before the missing subject
     registry.state.existing_versions(wanted.subject, deleted)
     wanted = wanted._replace(id=None, version=None)
     version = await registry.find(wanted, flag(request, "normalize"), deleted) if wanted.content.text else None
@@ -196,7 +192,7 @@ async def find_registered(registry: Registry, request: web.Request) -> Any:
     wanted = await arguments.registration_of(request)
     await registry.store.refresh()
     wanted = decisions.with_schema(registry.state, wanted)
-    arguments.wants_serialized(request, wanted.content)  # refuses a format before the write
+    arguments.wants_other_format(request, wanted.content)  # refuses a format before the write
     version = await registry.find(wanted, flag(request, "normalize"))
     return None if version is None else await _registered(registry, request, version)
 
@@ -283,8 +279,8 @@ async def set_mode(registry: Registry, request: web.Request) -> Any:
 
 
 async def delete_mode(registry: Registry, request: web.Request) -> Any:
-    subject = optional_subject(request)
-    return await registry.write(lambda state: decisions.delete_mode(state, subject))
+    subject, recursive = optional_subject(request), flag(request, "recursive")
+    return await registry.write(lambda state: decisions.delete_mode(state, subject, recursive))
 
 
 # -- the server ------------------------------------------------------------------------------------------------------
@@ -374,7 +370,7 @@ ROUTES: Final = (
             ApiRoute("DELETE", f"/config{subject}", delete_config, "", Needs.WRITER),
             ApiRoute("GET", f"/mode{subject}", get_mode, "defaultToGlobal"),
             ApiRoute("PUT", f"/mode{subject}", set_mode, "force", Needs.WRITER),
-            ApiRoute("DELETE", f"/mode{subject}", delete_mode, "", Needs.WRITER),
+            ApiRoute("DELETE", f"/mode{subject}", delete_mode, "recursive", Needs.WRITER),
         )
     ),
     ApiRoute("GET", "/contexts", list_contexts, _PAGE, Needs.MEMORY),

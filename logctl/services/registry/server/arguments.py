@@ -64,7 +64,7 @@ def without_context(text: str) -> str:
 
 def version_of(request: web.Request) -> int:
     text = request.match_info["version"]
-    if text in ("latest", "-1"):
+    if text.lower() in ("latest", "-1"):
         return LATEST
     if _INTEGER.fullmatch(text) and 0 < int(text) <= MAX_NUMBER:
         return int(text)
@@ -106,14 +106,12 @@ def flag(request: web.Request, *names: str) -> bool:
     return "true" in values.values()
 
 
-def wants_serialized(request: web.Request, content: Content) -> bool:
-    """Each format belongs to one schema type, and leaves the other types as they are."""
+def wants_other_format(request: web.Request, content: Content) -> bool:
+    """Whether serialized Protobuf or resolved Avro is requested. A format leaves the other schema types as they are."""
     asked = content.schema_type, request.query.get("format", "").lower()
-    if asked == ("PROTOBUF", "ignore_extensions") or (asked == ("AVRO", "resolved") and content.references):
-        raise RegistryError(
-            Code.BAD_REQUEST, f"The schema output format {asked[1]!r} is not supported by this registry"
-        )
-    return asked == ("PROTOBUF", "serialized")
+    if asked == ("PROTOBUF", "ignore_extensions"):
+        raise RegistryError(Code.BAD_REQUEST, "format=ignore_extensions is not supported by this registry")
+    return asked == ("PROTOBUF", "serialized") or (asked == ("AVRO", "resolved") and bool(content.references))
 
 
 def page(request: web.Request, items: list[Item]) -> list[Item]:

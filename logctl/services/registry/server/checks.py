@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.schemas.compatibility import incompatibilities
 from logctl.schemas.formats import PROTOBUF, InvalidSchema, MissingLibrary, Schema, parse
+from logctl.schemas.json_text import write_json
 from logctl.schemas.schema import MAX_REFERENCES
 from logctl.services.registry.model.errors import Code, RegistryError
 from logctl.services.registry.model.records import Content, Reference
@@ -156,11 +157,16 @@ def not_compared(number: int, reason: str) -> str:
     return f"the schema was not compared with version {number}, which the registry cannot parse: {reason}"
 
 
-def serialized(source: UnparsedSchema) -> str:
-    """A Protobuf schema as a FileDescriptorProto in base64, or as its text if that cannot be parsed: Java's clients
-    read both."""
+def in_other_format(source: UnparsedSchema) -> str:
+    """Returns Protobuf as a FileDescriptorProto in base64, and Avro with its referenced types written out. A text that
+    cannot be parsed is returned as it is: Java's clients read both forms."""
     schema: Any = _parsed_or_error(source)
-    return source.text if isinstance(schema, str) else str(schema.serialized)
+    if isinstance(schema, str):
+        return source.text
+    try:
+        return str(schema.serialized) if source.schema_type == PROTOBUF else write_json(schema.standalone())
+    except InvalidSchema as error:
+        raise invalid_schema(error.message) from None
 
 
 def invalid_schema(reason: str) -> RegistryError:

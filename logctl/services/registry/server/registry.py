@@ -67,11 +67,19 @@ class Registry:
         found = decisions.find(self.state, request, deleted)
         return found or decisions.find(self.state, await self._parsed(request, normalize), deleted)
 
+    async def require_parsable(self, request: Registration) -> None:
+        source = Resolver(self.state).source(self._with_numbered_references(request.content))
+        if error := (await self._workers.run(checks.summary, source)).error:
+            raise checks.invalid_schema(error)
+
     async def compare(self, request: Registration, earlier: Sequence[Version]) -> CompatibilityVerdict:
         """Compares with the `earlier` versions at the subject's level. Raises RegistryError for an invalid schema."""
         config = self.state.config(request.subject)
         level = config["compatibilityLevel"]
         new = Resolver(self.state).source(self._with_numbered_references(request.content))
+        for reference in request.content.references:
+            if self.state.version(reference.subject, reference.version, deleted=True).deleted:
+                raise checks.missing_reference(reference)
         if (await self._workers.run(checks.summary, new)).fault:
             stored = [version.content for version in self.state.versions(request.subject, deleted=True)]
             await self._workers.run(checks.require_valid, new, list(self._sources(stored).values()))
@@ -86,13 +94,13 @@ class Registry:
             verdict.unchecked.append(f"the registry does not apply these fields of the config: {', '.join(names)}")
         return verdict
 
-    async def serialized(self, content: Content) -> str:
+    async def in_other_format(self, content: Content) -> str:
         self._drop_outdated_caches()
         cache = self._serialized
         if content not in cache:
             if (source := self._sources([content]).get(content)) is None:
                 return content.text
-            text = await self._lookup_workers.run(checks.serialized, source)
+            text = await self._lookup_workers.run(checks.in_other_format, source)
             if len(cache) >= _MAX_SERIALIZED:
                 del cache[next(iter(cache))]
             cache[content] = text
@@ -108,9 +116,6 @@ class Registry:
         if self.state.mode(request.subject) == "IMPORT":
             error = (await self._forms_of([request.content]))[request.content].error
             return [f"the imported schema cannot be parsed: {error}"] if error else []
-        for reference in request.content.references:
-            if self.state.version(reference.subject, reference.version, deleted=True).deleted:
-                raise checks.missing_reference(reference)
         problems, unchecked = await self.compare(request, earlier)
         if problems:
             raise RegistryError(

@@ -124,7 +124,7 @@ def test_a_referenced_version_cannot_be_deleted(registry: RegistryClient) -> Non
     assert registry.get(f"/schemas/ids/{customer}")["references"] == [reference]
     assert registry.get("/subjects/address/versions/1/referencedby") == [customer]
     assert [registry.send("DELETE", f"/subjects/address{tail}").code for tail in ("", "/versions/1")] == [42206, 42206]
-    assert registry.send("GET", f"/schemas/ids/{customer}?format=resolved").code == 400
+    assert ADDRESS in registry.get(f"/schemas/ids/{customer}?format=resolved")["schema"]
     registry.call("DELETE", "/subjects/customer")
     registry.call("DELETE", "/subjects/address")
     assert register(registry, "other", schema=CUSTOMER, references=[reference]) == 42201
