@@ -340,7 +340,7 @@ class _SchemaWriter:
                     )
                 if entry.version in gap.subject.deleted and (name, entry.version) not in self._referenced:
                     registry.delete(name, entry.version)
-                    registry.set_mode(name, IMPORT, force=True)  # the mode goes with the last live version
+                    registry.set_mode(name, IMPORT, force=True)  # some registries drop it with the last live version
                 registry.deadline.renew()
 
     def _finish(self, gap: SubjectGap) -> None:

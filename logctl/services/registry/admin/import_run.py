@@ -81,7 +81,7 @@ class _Import:
         return self._verified(f"permanently deleted {counted(len(self._added), 'imported version')}")
 
     def _soft_delete(self, subject: str, version: int) -> None:
-        """Registries drop a subject's settings with its last live version; `_set` restores them."""
+        """Some registries drop a subject's settings with its last live version; `_set` restores them."""
         if subject not in self._other_configs:
             self._other_configs[subject] = self._registry.other_config(subject)
         self._registry.delete(subject, version)

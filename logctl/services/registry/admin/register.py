@@ -224,7 +224,7 @@ def _unregister(session: Session, arguments: SchemaArguments, dry: bool) -> Outc
     settings, other = own_settings(registry, subject), registry.other_config(subject)
     registry.delete(subject, found.version)
     until_visible(session.deadline, lambda: found.version not in registry.versions(subject), "the deletion")
-    registry.restore_config(subject, other)  # registries drop all settings with the last live version
+    registry.restore_config(subject, other)  # some registries drop all settings with the last live version
     if settings != own_settings(registry, subject):
         registry.set_level(subject, settings[COMPATIBILITY])
         if settings[MODE] is not None:
