@@ -39,12 +39,14 @@ _KEPT_BLOCK_BYTES: Final = 31 << 20
 
 
 class RecordParts(NamedTuple):
-    """The parts of records that are copied out of the batches. `json_only`: values are only parsed, never shown."""
+    """The parts of records that are copied out of the batches. `json_only`: values are only parsed, never shown.
+    `with_ids`: the schema ids of headers are put in front of keys and values."""
 
     keys: bool = True
     values: bool = True
     headers: bool = False
     json_only: bool = False
+    with_ids: bool = True
 
 
 class MaskedChunk(NamedTuple):
@@ -183,7 +185,7 @@ class AdhocReads:
                     self.offsets_read += sum(reader.positions.values()) - before
                     reader.fetch_bytes = min(_FETCH_BYTES, 16 * reader.fetch_bytes)
                 for _, chunk in polled:
-                    if chunk.id_headers is not None and self.has_registry:
+                    if parts.with_ids and chunk.id_headers is not None and self.has_registry:
                         wanted = [part for part, is_read in (("key", parts.keys), ("value", parts.values)) if is_read]
                         chunk = self.schemas.with_ids(chunk, wanted)
                     if self._masked is None:

@@ -96,13 +96,13 @@ class DeclaredSource:
     def _chunks(self) -> Iterator[MaskedChunk]:
         reads = self._reads
         if self._keys is None:
-            return reads.chunks(self._spans, RecordParts(), with_key_ids=self._relation.kind == "TABLE")
+            return reads.chunks(self._spans, RecordParts(with_ids=False), with_key_ids=self._relation.kind == "TABLE")
         chunks = chunks_with_keys(
             self._relation,
             self._keys,
             self._spans,
             reads.partition_count(self._topic),
-            lambda spans: (masked.chunk for masked in reads.chunks(spans, RecordParts())),
+            lambda spans: (masked.chunk for masked in reads.chunks(spans, RecordParts(with_ids=False))),
         )
         return (MaskedChunk(chunk, None) for chunk in chunks)
 

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 
 import pytest
+from confluent_kafka import Producer
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.serialization import SerializationContext
@@ -57,6 +58,12 @@ def target():
         plain = [b'{"card": "4111", "n": 1}', b'{"card": "4111", "card": "4111", "n": 2}', b'{"card": "4111']
         for topic, values in (("av", avro_values(client)), ("pb", protobuf_values(client)), ("plain", plain)):
             fill(node.bootstrap_servers, topic, [(None, value) for value in values])
+        producer = Producer({"bootstrap.servers": node.bootstrap_servers})
+        schema = Schema(json.dumps(record_type("H", n="int", card="string")), "AVRO")
+        fill(node.bootstrap_servers, "headed", [])
+        header = b"\0" + client.register_schema("headed-value", schema).to_bytes(4)
+        producer.produce("headed", b"\0\x084111", headers={"__value_schema_id": header})
+        assert producer.flush(30) == 0
         yield ClusterTarget(node.bootstrap_servers, services={"registry": registry.url})
 
 
@@ -103,3 +110,10 @@ def test_values_that_are_masked_whole_are_counted(target, stream):
     assert "offset 1: the whole value is masked" in notice
     with pytest.raises(OperationFailed, match="whole value is masked"):
         answered(*query, declared=lambda name: stream, strict=True)
+
+
+@pytest.mark.parametrize(("masks", "card"), [((), "4111"), (("$.card",), "***"), (("header:*",), "4111")])
+def test_a_declared_stream_finds_the_schema_id_in_a_header(target, masks, card):
+    columns = SqlColumn("N", "INTEGER"), SqlColumn("CARD", "VARCHAR")
+    stream = SqlRelation("HEADED", "STREAM", "headed", columns, value_format="AVRO")
+    assert answered(target, "SELECT n, card FROM headed", *masks, declared=lambda name: stream)[0] == [(0, card)]

@@ -13,6 +13,7 @@ import pytest
 from support.clusters.registry import running_registry
 from support.shared.admin_record_codecs import encode, json_schema
 
+from logctl.admin.records.browse import BrowsedRecord
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.encoding import PayloadEncoder, SchemaChoice
 from logctl.admin.records.schemas import RecordSchemas
@@ -25,6 +26,7 @@ from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.formats import parse
 from logctl.security.http_json import JsonService
 from logctl.tui.records.record_draft import DraftField, new_source, source_of
+from logctl.tui.records.record_rows import row
 from logctl.wire.records import Record
 
 
@@ -304,7 +306,7 @@ def test_the_editor_keeps_a_record_s_schema_and_gives_a_new_record_the_latest():
 
         headers = (("__value_schema_id", b"\1" + schemas.guid_of(first).bytes),)
         original = Record(0, 0, None, b"\0", headers)
-        assert schemas.readable(schemas.described(original).value) == {"n": 0}
+        assert row("0:0", BrowsedRecord(0, original, 1), PayloadDecoder(schemas))["value"] == '{"n":0}'
         source = source_of("t", 0, original, PayloadDecoder(schemas), schemas)
         edited = source.encoded(source.draft._replace(value=DraftField('{"n": 2}', "schema")), schemas)[0]
         assert (edited.value, edited.headers) == (b"\4", headers)
