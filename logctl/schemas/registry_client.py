@@ -161,7 +161,7 @@ class SchemaRegistryClient:
         return self._list(self._find("GET", f"{_path(subject)}/versions/{version}/referencedby"), int)
 
     def objections(
-        self, subject: str, source: SchemaSource, *, normalize: bool = False, warn: Callable[[str], None] | None = None
+        self, subject: str, source: SchemaSource, warn: Callable[[str], None], *, normalize: bool = False
     ) -> list[str] | None:
         """Why the registry would refuse the schema as incompatible. None: it has no version to compare with. `warn`
         gets what a logctl registry says it has not checked."""
@@ -174,8 +174,7 @@ class SchemaRegistryClient:
             return None
         is_compatible = self._field(found, "is_compatible", bool)
         for sentence in self._list(found.get("unchecked"), str):
-            if warn is not None:
-                warn(sentence)
+            warn(sentence)
         if is_compatible:
             return []
         return self._list(found.get("messages"), str) or ["the schema registry gives no reason for the incompatibility"]
@@ -242,11 +241,20 @@ class SchemaRegistryClient:
 
     @cached_property
     def _has_fixed_mode(self) -> bool:
-        """Whether modes can only be read. Karapace answers READWRITE for the registry and for each subject."""
+        """Whether modes can only be read. Karapace answers READWRITE for the registry and for each subject. Other
+        registries name PUT as allowed, and are not probed."""
         with suppress(AccessDenied, OperationFailed):
             response = self.service.call("OPTIONS", "/mode", self.deadline, headers=_HEADERS, repeatable=True)
-            return "GET" in response.allowed and "PUT" not in response.allowed
+            return response.status == 405 and "PUT" not in response.allowed and not self.serves_mode_change(None)
         return False
+
+    def serves_mode_change(self, subject: str | None) -> bool:
+        """Writes nothing: the request names a mode that does not exist."""
+        try:
+            self.set_mode(subject, "PROBE")
+        except RegistryRefusal as refusal:
+            return not isinstance(refusal, PathNotServed)
+        return True
 
     def set_mode(self, subject: str | None, mode: str | None, *, force: bool = False) -> None:
         """`force`: enter IMPORT although schemas exist."""
@@ -303,7 +311,7 @@ class SchemaRegistryClient:
         refusal: RegistryRefusal
         if response.status in (405, 501) or (response.status == 404 and response.error_code < 40400):
             message = f"the schema registry at {self.service.url} does not serve {method} {path}: {_reason(response)}"
-            refusal = PathNotServed(message, "" if response.status == 405 and response.allowed else _URL_HINT)
+            refusal = PathNotServed(message, "" if response.status == 405 and path.startswith("/mode") else _URL_HINT)
         else:
             refusal = RegistryRefusal(f"the schema registry refused the request: {_reason(response)}")
         refusal.code = response.error_code

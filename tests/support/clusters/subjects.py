@@ -55,8 +55,8 @@ def contents(registry: RegistryClient) -> dict[str, Any]:
 
 
 @contextmanager
-def proxy(registry: RegistryClient, intercept: Intercept, prefix: str = "") -> Iterator[str]:
-    """Yields the URL, including the prefix below which the registry's paths are served."""
+def proxy(registry: RegistryClient, intercept: Intercept, prefix: str = "", allowed: str = "GET, PUT") -> Iterator[str]:
+    """Yields the URL, including the prefix below which the registry's paths are served. `allowed`: for OPTIONS."""
 
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
@@ -75,6 +75,14 @@ def proxy(registry: RegistryClient, intercept: Intercept, prefix: str = "") -> I
             self.send_header("Content-Length", str(len(data)))
             self.end_headers()
             self.wfile.write(data)
+
+        def do_OPTIONS(self) -> None:
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            self.send_response(405)
+            if allowed:
+                self.send_header("Allow", allowed)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
 
         do_GET = do_POST = do_PUT = do_DELETE = forward  # noqa: N815
 

@@ -17,7 +17,6 @@ from typing import Final
 from logctl.admin.wording import listed
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.schemas.registry_client import (
-    PathNotServed,
     RegisteredVersion,
     SchemaRegistryClient,
     SchemaSource,
@@ -119,18 +118,15 @@ def reservation_warnings(target_versions: Collection[RegisteredVersion]) -> list
 
 
 def lacks_import_mode(registry: SchemaRegistryClient) -> bool:
-    """Whether the registry is seen to serve no change of a mode, like Karapace. Writes nothing: the request names a
-    mode that does not exist."""
+    """Whether the registry is seen to serve no change of a mode, like Karapace. Writes nothing."""
     try:
-        try:
-            registry.set_mode(PLACEHOLDER_SUBJECT, "PROBE")
-        except PathNotServed:
+        if not registry.serves_mode_change(PLACEHOLDER_SUBJECT):
             registry.versions(PLACEHOLDER_SUBJECT)  # raises for a URL that is no registry's
             return True
     except Cancelled:
         raise
     except LogctlError:
-        pass  # the refusal of the mode, or an error that the copy reports
+        pass  # an error that the copy reports
     return False
 
 

@@ -72,14 +72,14 @@ def judge(
     if verdict.registered is None:
         verdict = _with_hazards(verdict, registry, loader, latest, schema)
     if level is not None:
-        return verdict._replace(problems=_local_problems(registry, loader, latest, level, schema))
+        problems, unchecked = _local_problems(registry, loader, latest, level, schema)
+        return verdict._replace(problems=problems, warnings=[*verdict.warnings, *unchecked])
     if verdict.registered is not None:
         return verdict
-    objections = registry.objections(subject, source, normalize=normalize)
-    try:
-        problems = _local_problems(registry, loader, latest, verdict.level, schema)
-    except (InvalidSchema, MissingLibrary):
-        problems = []
+    warnings = list(verdict.warnings)
+    objections = registry.objections(subject, source, warnings.append, normalize=normalize)
+    verdict = verdict._replace(warnings=warnings)
+    problems, _ = _local_problems(registry, loader, latest, verdict.level, schema)
     if objections:
         return verdict._replace(problems=problems or _as_problems(objections))
     lead = "the registry accepts the schema, but logctl's own compatibility check finds a problem"
@@ -97,8 +97,9 @@ def _of_registry_alone(
     """For a schema that cannot be parsed here: another registry may accept more than logctl's parser."""
     if level is not None:
         raise error
+    unchecked: list[str] = []
     try:
-        objections = registry.objections(subject, verdict.source, normalize=normalize)
+        objections = registry.objections(subject, verdict.source, unchecked.append, normalize=normalize)
         registered = registry.lookup(subject, verdict.source, normalize=normalize)
     except RegistryRefusal as refusal:
         raise (error if isinstance(error, InvalidSchema) else refusal) from None
@@ -106,7 +107,7 @@ def _of_registry_alone(
         raise error
     problems = [] if registered else _as_problems(objections or ())
     warning = f"only the registry checked compatibility, because logctl cannot parse the schema: {error.message}"
-    verdict = verdict._replace(problems=problems, registered=registered, warnings=[warning])
+    verdict = verdict._replace(problems=problems, registered=registered, warnings=[warning, *unchecked])
     if verdict.latest is None or registered is not None:
         return verdict
     return verdict._replace(hazards=[_not_compared(verdict.latest.version, "the new schema")])
@@ -145,18 +146,21 @@ def _not_compared(version: int, unparsed: str) -> SchemaHazard:
 
 def _local_problems(
     registry: SchemaRegistryClient, loader: SchemaLoader, latest: RegisteredVersion, level: str, schema: Schema
-) -> list[Incompatibility]:
+) -> tuple[list[Incompatibility], list[str]]:
+    """Returns the incompatibilities, and a warning for each version that could not be compared."""
     if level == "NONE":
-        return []
-    earlier = []
+        return [], []
+    earlier, unchecked = [], []
     for number in registry.versions(latest.subject) if level.endswith("_TRANSITIVE") else [latest.version]:
         entry = latest if number == latest.version else registry.version(latest.subject, number)
         try:
             earlier += [] if entry is None else [(number, loader.parse(entry.source))]
-        except InvalidSchema as error:
-            raise _in_file(f"version {number} of subject {latest.subject}", error) from None
+        except (InvalidSchema, MissingLibrary, MissingReference) as error:
+            unchecked.append(
+                f"the schema was not compared with version {number}, which logctl cannot parse: {error.message}"
+            )
         registry.deadline.renew()
-    return incompatibilities(level, schema, earlier)
+    return incompatibilities(level, schema, earlier), unchecked
 
 
 def _as_problems(objections: Sequence[str]) -> list[Incompatibility]:

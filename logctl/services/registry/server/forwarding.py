@@ -109,7 +109,7 @@ class Forwarder:
         if not writer.startswith(("http://", "https://")):
             message = (
                 f"Group {group} is in use by {writer}, which is not a logctl registry; stop that program so that "
-                "this registry can accept writes"
+                "this registry can accept writes, or wait for its session to expire if it was killed"
             )
             raise RegistryError(Code.NO_WRITER, message)
         if self._store.url.startswith("https:") and writer.startswith("http:"):

@@ -100,7 +100,8 @@ class TopicCheck:
                 try:
                     state.apply(record.key, record.value)
                 except UnusableRecord as error:
-                    skipped.append(_skipped(record, error))
+                    if b'"CONTEXT"' not in (record.key or b""):  # it only names a context, whose subjects are reported
+                        skipped.append(_skipped(record, error))
             self._report(f"{cursor.offset - held.first:,} of {end - held.first:,} offsets read")
         try:
             if warning := check_content(state, topic, held.first, len(skipped)):
