@@ -246,7 +246,7 @@ class _Parser:
             self._check_portable(name)
             return
         problem = f"{quoted(name)} is not an Avro name: use letters, digits and _, and no leading digit"
-        if not isinstance(name, str):
+        if not isinstance(name, str) or not name:
             raise _invalid(path, problem)
         self._fault(f"name {name}", path, problem)
 

@@ -78,7 +78,8 @@ class JsonDraft:
         value = schema[keyword]
         if keyword not in _DEFINED:
             return ""
-        if keyword == "$ref" and not isinstance(value, str):  # the metaschema of draft 4 lacks this keyword
+        is_uri = keyword == "$ref" or (keyword == "id" and self.name == "04")  # which that metaschema does not check
+        if is_uri and not isinstance(value, str):
             return f"{quoted(value)} is not of type 'string'"
         if keyword in self.keywords and keyword != "const" and isinstance(value, float) and not math.isfinite(value):
             return f"{quoted(value)} is not a finite number"

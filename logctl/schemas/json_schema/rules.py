@@ -4,7 +4,7 @@ The reader is taken apart: each subschema of `allOf` and `$ref` must accept the 
 `anyOf` and `oneOf`. The writer is gathered into `Guarantees`, and split into the branches of one of its choices only if
 that is needed. A change that the rules cannot prove safe is incompatible. Two rules are lenient, as Confluent's are: a
 property with a default may become required, and the branches of a `oneOf` are taken not to overlap, unless it replaces
-an `anyOf`, a list of types or an enum.
+an `anyOf`, an `allOf`, a list of types or an enum.
 """
 
 from __future__ import annotations
@@ -77,9 +77,9 @@ class _Rules:
         reported: list[Mismatch] = []
         for node, keyword in writer.choices:
             split: list[Mismatch] = []
-            split_from = keyword if len(node.inner[keyword]) > 1 else writer.split_from
+            combined_by = keyword if len(node.inner[keyword]) > 1 else writer.combined_by
             for branch in node.inner[keyword].values():
-                split += yield demand, self.workspace.branch(branch, writer, split_from)
+                split += yield demand, self.workspace.branch(branch, writer, combined_by)
             if not split:
                 return []
             reported = reported or split
@@ -123,8 +123,8 @@ class _Rules:
         return [Mismatch("COMBINED_TYPE_SUBSCHEMAS_CHANGED", "", problem), *closest]
 
     def _overlap(self, demand: _Demand, accepting: int, writer: Guarantees) -> list[Mismatch]:
-        """`oneOf` refuses a value that matches a second branch, which the writer's `anyOf` allowed."""
-        if (demand.keyword, writer.split_from) != ("oneOf", "anyOf"):
+        """`oneOf` refuses a value that matches a second branch, which the writer's `anyOf` or `allOf` allowed."""
+        if demand.keyword != "oneOf" or writer.combined_by in ("", "oneOf"):
             return []
         for key, branch in demand.node.inner["oneOf"].items():
             if key != accepting and not is_impossible(

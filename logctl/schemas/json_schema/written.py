@@ -21,13 +21,13 @@ class OutOfSteps(Exception):
 
 
 class Guarantees:
-    """The value satisfies the own keywords of all `parts`, and a branch of each of the `choices`. `split_from` is
-    `anyOf` or `oneOf` if the writer's schema has other branches for this value."""
+    """The value satisfies the own keywords of all `parts`, and a branch of each of the `choices`. `combined_by` is
+    the keyword `allOf`, `anyOf` or `oneOf` if the writer's schema has several subschemas for this value."""
 
-    def __init__(self, parts: tuple[Subschema, ...], choices: tuple[Choice, ...], split_from: str) -> None:
+    def __init__(self, parts: tuple[Subschema, ...], choices: tuple[Choice, ...], combined_by: str) -> None:
         self.parts = parts
         self.choices = choices
-        self.split_from = split_from
+        self.combined_by = combined_by
 
     @property
     def is_unconstrained(self) -> bool:
@@ -74,19 +74,21 @@ class Workspace:
             raise OutOfSteps
 
     def guarantees(
-        self, nodes: Iterable[Subschema], known: tuple[Subschema, ...] = (), split_from: str = ""
+        self, nodes: Iterable[Subschema], known: tuple[Subschema, ...] = (), combined_by: str = ""
     ) -> Guarantees:
         """Of a value that satisfies all `nodes`, and the own keywords of the `known` parts."""
         applied = dict.fromkeys(part for node in nodes for part in self.closure(node))
         choices = tuple((part, keyword) for part in applied for keyword in ("anyOf", "oneOf") if keyword in part.inner)
         parts = tuple(dict.fromkeys([*known, *filter(has_own_keywords, applied)]))
         self.spend((1 + len(applied) + len(known)) / 4)
-        key = (frozenset(parts), frozenset(choices), split_from)
-        return self._guarantees.setdefault(key, Guarantees(parts, choices, split_from))
+        if not combined_by and any(1 in part.named("allOf") for part in applied):
+            combined_by = "allOf"
+        key = (frozenset(parts), frozenset(choices), combined_by)
+        return self._guarantees.setdefault(key, Guarantees(parts, choices, combined_by))
 
     def branch(self, node: Subschema, writer: Guarantees, keyword: str) -> Guarantees:
         """Of the writer's values that satisfy one branch of its `keyword`. Within a `oneOf`, that keyword counts."""
-        return self.guarantees([node], writer.parts, "oneOf" if writer.split_from == "oneOf" else keyword)
+        return self.guarantees([node], writer.parts, "oneOf" if writer.combined_by == "oneOf" else keyword)
 
     def closure(self, node: Subschema) -> list[Subschema]:
         """The subschema and all that `allOf` and `$ref` add to it."""

@@ -287,6 +287,7 @@ INCOMPATIBLE = [
     (pair(TEXT), pair(TEXT, rest=False), "ADDITIONAL_ITEMS_REMOVED #/additionalItems"),
     ({"anyOf": [INTEGER, NUMBER]}, {"oneOf": [INTEGER, NUMBER]}, "COMBINED_TYPE_CHANGED #/"),
     ({"anyOf": [having(a=TEXT), having()]}, {"oneOf": [having(a=TEXT), having()]}, "COMBINED_TYPE_CHANGED #/"),
+    ({"allOf": [INTEGER, NUMBER]}, {"oneOf": [INTEGER, NUMBER]}, "COMBINED_TYPE_CHANGED #/"),
     ({"type": ["integer", "null"]}, {"oneOf": [INTEGER, NUMBER, NULL]}, "COMBINED_TYPE_CHANGED #/"),
     ({"not": INTEGER}, {"not": NUMBER}, "NOT_TYPE_EXTENDED #/not"),
     ({"oneOf": [TEXT, NULL]}, {"oneOf": [TEXT]}, "SUM_TYPE_NARROWED #/, TYPE_CHANGED #/oneOf/0"),
