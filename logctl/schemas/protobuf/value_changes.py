@@ -45,11 +45,13 @@ def protobuf_value_changes(
 
 def _declarations(files: Sequence[FileDescriptorProto]) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
     """Return the messages and the enums by name; the names of imported types have their package."""
-    messages, enums = {}, {}
+    messages: dict[str, Any] = {}
+    enums: dict[str, Any] = {}
     for file in (file for file in files if file.name not in BUILT_IN_FILES):
         scope = package_scope(file)
         own_scope = scope if file is files[-1] else ""
-        for name, holder in [(scope, file), *messages_of(file)]:
+        holders: list[tuple[str, Any]] = [(scope, file), *messages_of(file)]
+        for name, holder in holders:
             enums |= {f"{name}.{enum.name}".removeprefix(own_scope)[1:]: enum for enum in holder.enum_type}
         messages |= {name.removeprefix(own_scope)[1:]: message for name, message in messages_of(file)}
     return messages, enums
