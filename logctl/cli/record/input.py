@@ -20,7 +20,7 @@ from logctl.cli.shell.output import warn
 from logctl.cli.shell.signals import SIGNAL_CHECK_S
 from logctl.common.errors import UsageError
 from logctl.common.files.lines import Documents, Payloads
-from logctl.common.files.sizes import OUTPUT_MAX_BYTES, check_size
+from logctl.common.files.sizes import RECORD_MAX_BYTES, check_size
 
 _CHUNK_BYTES: Final = 1 << 20
 LINE_LIMIT_BYTES: Final = 64 << 20
@@ -178,9 +178,9 @@ def check(names: Iterable[str]) -> None:
 
 def whole(descriptor: int, interrupts: Interrupts, name: str) -> bytes:
     """All of the input; nothing when Ctrl-C came first. Raises UsageError for more than any record's size."""
-    check_size(os.fstat(descriptor).st_size, name, OUTPUT_MAX_BYTES)
+    check_size(os.fstat(descriptor).st_size, name, RECORD_MAX_BYTES)
     read = bytearray()
     for chunk in filter(None, chunks(descriptor, interrupts)):
         read += chunk
-        check_size(len(read), name, OUTPUT_MAX_BYTES)
+        check_size(len(read), name, RECORD_MAX_BYTES)
     return b"" if interrupts.pending else bytes(read)

@@ -22,13 +22,16 @@ KEYS_MAX_BYTES: Final = 16 << 20
 """Keys, certificates and their stores, and SSH's known hosts."""
 DOCUMENT_MAX_BYTES: Final = 64 << 20
 """Text that grows with the cluster, such as state, reassignment and offsets files."""
-OUTPUT_MAX_BYTES: Final = 128 << 20
-"""A saved plan, a line of a dashboard recording, or a file that becomes one record."""
+RECORD_MAX_BYTES: Final = 128 << 20
+"""A file that becomes one record. By default a broker refuses a request of more than 100 MiB."""
+OUTPUT_MAX_BYTES: Final = 192 << 20
+"""A saved plan, or a line of a dashboard recording. A plan for 100,000 ACLs has 160 MiB and 8,400,000 values. Only
+content as logctl writes it, which repeats a few names, is held in 1 GiB at this size."""
 ARTIFACT_MAX_BYTES: Final = 512 << 20
 """Files that are not parsed into values: indexes, executables and other files that are copied to machines."""
 VALUES_MAX: Final = 3_000_000
 """Names, scalars, lists and mappings in YAML or JSON, and cells in CSV. An exported ACL has 15."""
-OUTPUT_VALUES_MAX: Final = 5_000_000
+OUTPUT_VALUES_MAX: Final = 10_000_000
 """The same for a plan in JSON, or a line of a recording."""
 ENCODED_VALUES_MAX: Final = 1_000_000
 """The same for a key or value that a schema encodes, which holds several copies."""

@@ -82,6 +82,8 @@ class _ExactInteger(int):
 class _ExactFloat(float):
     """As `_ExactInteger`, by the digits of the document."""
 
+    __slots__ = ("_text",)
+
     def __init__(self, text: str) -> None:
         is_zero = not text.lower().partition("e")[0].strip("-0.")
         if len(text) > _NUMBER_CHARACTERS_MAX or not math.isfinite(self) or bool(self) == is_zero:

@@ -48,7 +48,8 @@ def check_settings(api: ConnectApi, action: str, arguments: Any) -> None:
     if action in ("connector.create", "connector.update"):
         present = _existing(api, arguments["name"]).stored if action == "connector.update" else {}
         api.find(connector_path(arguments["name"]))  # the worker must accept the name in a path
-        validate(api, without_nulls(_config(present, arguments)))
+        stored = _config(present, arguments)
+        validate(api, without_nulls(stored), [key for key, value in stored.items() if value is None])
 
 
 def _config(present: Mapping[str, str | None], arguments: SettingsArguments) -> dict[str, str | None]:

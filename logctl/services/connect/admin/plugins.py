@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
@@ -89,11 +89,11 @@ def unknown_plugin(api: ConnectApi, plugin: str) -> OperationFailed | None:
     return NotFound(f"the Connect worker has no plugin {plugin}", hint)
 
 
-def validate(api: ConnectApi, config: Mapping[str, str]) -> None:
+def validate(api: ConnectApi, config: Mapping[str, str], nulls: Iterable[str] = ()) -> None:
     """Have the worker check a connector's settings. Raises OperationFailed that names each invalid setting."""
     secrets = secrets_in(config, masking_rules(api, config))
     try:
-        results = _validation(api, config)
+        results = _validation(api, config, nulls)
     except OperationFailed as error:
         cause = unknown_plugin(api, config[CLASS].strip()) or error
         raise OperationFailed(f"connector {config['name']}: {cause.message}", cause.hint) from None
@@ -107,7 +107,7 @@ def validate(api: ConnectApi, config: Mapping[str, str]) -> None:
         raise OperationFailed(f"connector {config['name']} has invalid settings: {errors}", hint)
 
 
-def _validation(api: ConnectApi, config: Mapping[str, str]) -> list[Any]:
+def _validation(api: ConnectApi, config: Mapping[str, str], nulls: Iterable[str] = ()) -> list[Any]:
     path = f"/connector-plugins/{segment(config[CLASS].strip())}/config/validate"
     secrets = secrets_in(config, masking_rules(api, config)) if "name" in config else ()
-    return list(api.send("PUT", path, config, secrets, repeatable=True)["configs"])
+    return list(api.send("PUT", path, {**dict.fromkeys(nulls), **config}, secrets, repeatable=True)["configs"])
