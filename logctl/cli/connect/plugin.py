@@ -40,7 +40,7 @@ def install_command(
         list[str],
         typer.Argument(
             metavar="PLUGIN...",
-            help="A known plugin (file, postgres or jdbc), Maven coordinates "
+            help="A known plugin (file, postgres, jdbc or avro), Maven coordinates "
             "GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]], or a zip, tar or jar file.",
         ),
     ],
@@ -59,9 +59,12 @@ def install_command(
     A plugin of the same name is replaced. Workers load plugins at their start, and run them with the permissions of
     the worker's operating system user.
 
+    `avro` is Confluent's AvroConverter 7.7.0. Maven Central has that converter only inside Snowflake's connector, so
+    logctl downloads that jar (157 MiB) and installs only the converter and its libraries.
+
     \b
     Examples:
-      logctl service connect plugin install postgres jdbc
+      logctl service connect plugin install postgres jdbc avro
       logctl service connect plugin install io.debezium:debezium-connector-mysql:3.6.0.Final:tar.gz:plugin
       logctl service connect plugin install s3-sink-3.4.0.zip
     """
@@ -96,8 +99,10 @@ def _install(home: Path, source: PluginSource) -> None:
         plugin = install_plugin(home, source, lambda file: progress.show_line(file[:79]) if progress.due() else None)
     finally:
         progress.clear()
-    connectors = neutral(", ".join(_connectors(plugin)))
-    note(f"installed plugin {source.name} in {plugin.folder}{f'; connectors: {connectors}' if connectors else ''}")
+    converters = [name for name in plugin.classes if name.endswith("Converter")]
+    kind, classes = ("connectors", _connectors(plugin)) if _connectors(plugin) else ("converters", converters)
+    provided = neutral(f"; {kind}: {', '.join(classes)}") if classes else ""
+    note(f"installed plugin {source.name} in {plugin.folder}{provided}")
 
 
 def _connectors(plugin: InstalledPlugin) -> list[str]:

@@ -39,4 +39,4 @@ def worker_environment(*plugins: str) -> dict[str, str]:
 
 if __name__ == "__main__":
     worker_environment("file")
-    worker_environment("postgres", "jdbc")
+    worker_environment("postgres", "jdbc", "avro")

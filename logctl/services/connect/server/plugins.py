@@ -28,11 +28,13 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
 from logctl.services.connect.server import KAFKA_VERSION
 from logctl.services.connect.server.archives import unpack
+from logctl.services.connect.server.avro_converter import CARRIER, extract_converter
 
 SHORT_NAMES: Final = {
     "file": f"org.apache.kafka:connect-file:{KAFKA_VERSION}",
     "postgres": "io.debezium:debezium-connector-postgres:3.7.1.Final:tar.gz:plugin",
     "jdbc": "io.debezium:debezium-connector-jdbc:3.6.0.Final:tar.gz:plugin",
+    "avro": CARRIER,
 }
 _OF_WORKER: Final = (
     *(f"org.apache.kafka:{name}" for name in ("kafka-clients", "connect-api", "connect-json", "connect-runtime")),
@@ -49,12 +51,14 @@ _DESCRIPTION: Final = "plugin.json"
 
 
 class PluginSource(NamedTuple):
-    """`origin`: Maven coordinates, or the path of an archive, which then has a `digest`."""
+    """`origin`: Maven coordinates, or the path of an archive, which then has a `digest`. `only_converter`: the
+    plugin is the Avro converter inside that jar."""
 
     name: str
     origin: str
     digest: str = ""
     repository: str | None = None
+    only_converter: bool = False
 
 
 class InstalledPlugin(NamedTuple):
@@ -88,7 +92,7 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
             "put the Maven repository's login into Maven's settings.xml, under the server id logctl",
         )
     if text in SHORT_NAMES:
-        source = PluginSource(text, SHORT_NAMES[text], repository=repository)
+        source = PluginSource(text, SHORT_NAMES[text], repository=repository, only_converter=text == "avro")
     elif _COORDINATES.fullmatch(text) and not Path(text).is_file():
         source = PluginSource(text.split(":")[1], text, repository=repository)
     elif not Path(text).is_file():
@@ -123,6 +127,7 @@ def find_plugin(home: Path, name: str) -> InstalledPlugin | None:
     try:
         fields = json.loads((home / name / _DESCRIPTION).read_text(encoding="utf-8"))
         source = PluginSource(name, fields["origin"], fields["digest"], fields["repository"])
+        source = source._replace(only_converter=fields.get("only_converter", False))
         return InstalledPlugin(source, home / name, fields["classes"])
     except (OSError, ValueError, KeyError, TypeError):
         return None
@@ -182,16 +187,18 @@ def _changing(home: Path) -> Iterator[Path]:
 def _gather(source: PluginSource, files: Path, staging: Path, progress: Progress | None) -> None:
     files.mkdir(parents=True)
     for path in [Path(source.origin)] if source.digest else _download(source, staging / "download", progress):
-        if path.suffix == ".jar":
+        if source.only_converter:
+            extract_converter(path, files)
+        elif path.suffix == ".jar":
             shutil.copyfile(path, files / path.name)
         elif path.suffix != ".pom":
             unpack(path, files)
 
 
 def _download(source: PluginSource, folder: Path, progress: Progress | None) -> list[Path]:
-    """A jar comes with its dependencies; an archive holds them."""
+    """A jar comes with its dependencies; an archive and the converter's jar hold them."""
     coordinates = Coordinates(*source.origin.split(":"))
-    excluded = _OF_WORKER if coordinates.packaging == "jar" else ("*:*",)
+    excluded = _OF_WORKER if coordinates.packaging == "jar" and not source.only_converter else ("*:*",)
     alternative = "download the plugin's archive yourself and install it from that file"
     request = MavenRequest(source.origin, [coordinates], alternative, excluded, source.repository)
     copy_artifacts(request, folder, progress)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -113,17 +114,33 @@ def has_stored_the_end_of_the_snapshot() -> bool:
     return "lsn" in offsets and "snapshot" not in offsets
 
 
+def assert_the_sink_reads_encoded_records(postgres: Postgres) -> None:
+    """A change event of the source, decoded and edited, becomes a row."""
+    topic = "shop.public.orders"
+    events = logctl("record", "consume", topic, "--decode", "-o", "json", *PATIENT).out.splitlines()
+    event = next(value for line in events if (value := json.loads(line)["value"]) and value["op"] == "r")
+    event["after"] = {"id": -1, "customer": "Åsa", "total": "-12.34"}
+    record = json.dumps({"key": {"id": -1}, "value": event}).encode()
+    produced = run_command("record", "produce", topic, "--json", "--encode", "--encode-key", *PATIENT, stdin=record)
+    assert produced.code == 0, produced.err
+    query = "select customer, total::numeric(10, 2) from orders where id = -1"
+    wait_until(lambda: postgres.sql(query, "warehouse") == ["Åsa|-12.34"], "the encoded row", PATIENCE_S)
+
+
 def test_a_postgresql_table_is_copied_although_the_worker_and_a_node_are_killed(folder, tmp_path, monkeypatch) -> None:
-    use_plugins(monkeypatch, "postgres", "jdbc")
+    use_plugins(monkeypatch, "postgres", "jdbc", "avro")
     monkeypatch.chdir(tmp_path)
     commands = [shlex.split(line, comments=True)[1:] for line in block_of("sh").splitlines()]
     install, up, apply, list_connectors, consume, down = commands
-    up = [*(f"connect:{free_port()}" if word == "connect" else word for word in up), *AT_ONCE, *PATIENT]
+    registry_port = free_port()
+    with_ports = f"registry:{registry_port},connect:{free_port()}"
+    up = [*(with_ports if word == "registry,connect" else word for word in up), *AT_ONCE, *PATIENT]
     up += ["--metrics-port", "0"]
     with running_postgres("change-me") as postgres:
         postgres.sql(block_of("sql"))
         change_rows(postgres, 0)
-        Path("orders.yaml").write_text(block_of("yaml").replace("5432", str(postgres.port)))
+        ports = {"5432": postgres.port, "8081": registry_port}
+        Path("orders.yaml").write_text(re.sub(r"5432|8081", lambda port: str(ports[port[0]]), block_of("yaml")))
         logctl(*install)
         logctl(*up, "--port", free_ports_in_a_row(3))
         logctl(*apply, *PATIENT)
@@ -152,5 +169,6 @@ def test_a_postgresql_table_is_copied_although_the_worker_and_a_node_are_killed(
         assert len(seen.select("kafka_connect_connector_task_status", task=0)) == 2
         assert_documented(seen, "JVM of Connect and Flink", "Connect")
         assert "Zoë" in logctl(*consume, *PATIENT).out
+        assert_the_sink_reads_encoded_records(postgres)
         assert "change-me" not in log_of("connect")
         logctl(*down, *PATIENT)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import os
 import tarfile
+import zipfile
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -67,6 +68,23 @@ def test_a_new_version_replaces_all_files_and_names_the_workers_to_restart(home:
         assert "restart" not in install("acme-2.zip", zipped({"new.jar": JAR})).err
         assert "restart" not in install("acme.jar", JAR, "--plugins", "elsewhere").err
     assert [path.name for path in home.rglob("*.jar")] == ["new.jar"]
+
+
+def test_only_the_converter_is_installed_from_the_jar_that_contains_it(home: Path, monkeypatch) -> None:
+    content = {"com/snowflake/Sink.class": b"", "META-INF/services/java.sql.Driver": b""}
+
+    def download(request, folder: Path, progress) -> None:
+        folder.mkdir()
+        (folder / "carrier.jar").write_bytes(zipped(content))
+
+    monkeypatch.setattr("logctl.services.connect.server.plugins.copy_artifacts", download)
+    command = "connect", "plugin", "install", "avro"
+    assert (run_command(*command).code, listed()) == (2, {})
+    content["io/confluent/connect/avro/AvroConverter.class"] = b""
+    assert "converters: io.confluent.connect.avro.AvroConverter" in run_command(*command).err
+    assert "already installed" in run_command(*command).err
+    with zipfile.ZipFile(*home.rglob("*.jar")) as jar:
+        assert [name.rpartition(".")[2] for name in jar.namelist()] == ["class", "Converter"]
 
 
 REFUSED = {
