@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable
 from enum import Enum
 from functools import partial
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -21,7 +21,7 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.records.filters import Filters, Keep
+    from logctl.admin.records.filters import Keep
     from logctl.admin.records.text import Forms
     from logctl.cli.record.output import Printed
     from logctl.client.consumer import ConsumeOptions
@@ -58,11 +58,20 @@ KeyFormat = Annotated[Form | None, typer.Option("--key-format", help=_FORMAT_HEL
 ValueFormat = Annotated[
     Form | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"), callback=_if_given)
 ]
-AtMost = Annotated[int | None, typer.Option("-n", "--max-messages", help="Stop after this number of matching records.")]
+AtMost = Annotated[
+    int | None,
+    typer.Option(
+        "-n",
+        "--max-messages",
+        help="Stop after this number of matching records, or at the current end; --follow waits for more.",
+    ),
+]
 RecordOutput = Annotated[
     RecordForm,
     typer.Option(
-        "-o", "--output", help="Output format: one value per line, JSON lines, a YAML list, CSV, or raw values."
+        "-o",
+        "--output",
+        help="Output format: one value per line, JSON lines (for `record produce --json`), YAML, CSV, or raw values.",
     ),
 ]
 Shape = Annotated[
@@ -92,7 +101,8 @@ ForGroup = Annotated[
         "-g",
         "--group",
         metavar="GROUP",
-        help="Read as a member of this consumer group: start at its committed offsets, and commit the progress.",
+        help="Read as a member of this consumer group: start at its committed offsets, and commit the progress. "
+        "--from applies only where the group has no offset.",
     ),
 ]
 Include = Annotated[
@@ -210,38 +220,36 @@ def consume_command(
 ) -> int | None:
     """Read records, by default up to the current end of the topic, and print their values.
 
-    Reading stops at the current end even with --max-messages; --follow waits for more. With --group, --from applies
-    only where the group has no offset. The order within a partition is kept. A record must match all filters. `record
-    produce --json` reads the output of -o json. Masking rules (the property logctl.mask) hide parts of the records.
-    Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer.
+    The order within a partition is kept. A record must match all filters. Masking rules (the property logctl.mask) hide
+    parts of the records. Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer.
 
     \b
     Examples (--group commits offsets):
       logctl record consume orders --from -10 -o json
       logctl record consume orders --group billing
     """
-    from logctl.admin.records.filters import Filters
     from logctl.cli.record.output import read_records
 
-    idle = idle if timeout_ms is None else f"{timeout_ms}ms"
     _check_group(group, count, partitions)
-    keep, words = _filtered(session, Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert), search)
+    keep, words = _filtered(session, search, key, key_regex, grep, tuple(headers or ()), tombstones, invert)
     flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
     printed = _printed(form, shape, formatter, flags, null_value)._replace(searched=words)
-    folders = schema.checked_proto_path(session, proto_path, [key_file, schema_file])
-    reading = schema.SchemaReading({"key": key_file, "value": schema_file}, folders, avro_json)
+    reading = schema.SchemaReading.of(session, key_file, schema_file, proto_path, avro_json)
     decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode}, reading)
-    span = "beginning" if from_beginning else start, stop
+    span, idle = ("beginning" if from_beginning else start, stop), idle if timeout_ms is None else f"{timeout_ms}ms"
     options = _with_offsets(_options(session, span, partitions, at_most, isolation, follow, idle), offsets, group)
     chosen, matches = _topics(session, topics, named, include)
     printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags, reading)
     return read_records(session, group, chosen, options._replace(keep=keep, wants_topic=matches), printed, count)
 
 
-def _filtered(session: Session, filters: Filters, search: str | None) -> tuple[Keep | None, str]:
-    """Return the test of records, and its terms and patterns in words for a read without a match."""
+def _filtered(session: Session, search: str | None, *fields: Any) -> tuple[Keep | None, str]:
+    """Return the test of records, and its terms and patterns in words for a read without a match. `fields`: those of
+    `Filters`."""
+    from logctl.admin.records.filters import Filters
     from logctl.cli.record.output import searched
 
+    filters = Filters(*fields)
     terms, words = searched(session, search, filters.inverted)
     keep = filters._replace(search=terms).keep()
     for sentence in filters.warnings():

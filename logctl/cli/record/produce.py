@@ -54,7 +54,10 @@ TransactionalId = Annotated[
     typer.Option(
         "--transactional-id",
         metavar="TXN",
-        help="Write the whole input in one transaction. Fences a running producer with the same transactional id.",
+        help="Write the whole input in one transaction, which fences a running producer with the same id. "
+        "read_committed consumers get all of the input or none: an invalid line, a refused record, Ctrl-C or SIGTERM "
+        "abort the transaction. After SIGKILL, these consumers wait for its timeout or a new producer with the same "
+        "id. The transaction is committed when the input ends, even if the command that writes to the pipe failed.",
     ),
 ]
 TransactionTimeout = Annotated[
@@ -66,7 +69,12 @@ TransactionTimeout = Annotated[
     ),
 ]
 Files = Annotated[
-    list[str] | None, typer.Argument(metavar="[FILE]...", help="Input files; '-' or no file reads stdin.")
+    list[str] | None,
+    typer.Argument(
+        metavar="[FILE]...",
+        help="Input files; '-' or no file reads stdin. A line ends with LF, CRLF or a lone CR; for values with these "
+        "characters, use --json or --raw.",
+    ),
 ]
 Headers = Annotated[
     list[str] | None,
@@ -163,12 +171,7 @@ def produce_command(
 ) -> int:
     """Write records: each line of the input is a value.
 
-    A line ends with LF, CRLF or a lone CR; for values with these characters, use --json or --raw. By default all
-    in-sync replicas acknowledge each record, and none is duplicated. Replaces kafka-console-producer.
-
-    With --transactional-id, read_committed consumers get all of the input or none: an invalid line, a refused record,
-    Ctrl-C or SIGTERM abort the transaction. After SIGKILL, these consumers wait for its timeout or a new producer with
-    the same id. The transaction is committed when the input ends, even if the command that writes to the pipe failed.
+    By default all in-sync replicas acknowledge each record, and none is duplicated. Replaces kafka-console-producer.
 
     \b
     Examples:
@@ -178,14 +181,13 @@ def produce_command(
     """
     of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message, key_file)
     schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message, schema_file)
-    style = schema.StyleFlags(avro_json, id_place, proto_path)
+    encoding = _Encoding(schemas, schema.StyleFlags(avro_json, id_place, proto_path), json_lines, key_form, value_form)
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, inputs = _topic_and_files(topic, named, files or [])
     source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
-    timeout_ms = _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
-    source = _with_encoders(session, topic, source, json_lines, schemas, style, (key_form, value_form))
-    return _write(session, topic, options, source, transactional_id, timeout_ms)
+    transaction = transactional_id, _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
+    return _write(session, topic, options, _with_encoders(session, topic, source, encoding), *transaction)
 
 
 def _topic_and_files(first: str | None, named: str | None, files: list[str]) -> tuple[str, tuple[str, ...]]:
@@ -203,19 +205,20 @@ def _partitioner(session: Session, name: str | None, partition: int | None) -> s
     return partitioner_of(session.target, session.connection_settings) if name is None else partitioner_named(name)
 
 
-def _with_encoders(
-    session: Session,
-    topic: str,
-    source: Source,
-    is_json: bool,
-    schemas: Sequence[schema.SchemaFlags],
-    style_flags: schema.StyleFlags,
-    flags: Sequence[InputForm | None],
-) -> Source:
+class _Encoding(NamedTuple):
+    schemas: Sequence[schema.SchemaFlags]
+    style: schema.StyleFlags
+    is_json: bool
+    key_form: InputForm | None
+    value_form: InputForm | None
+
+
+def _with_encoders(session: Session, topic: str, source: Source, encoding: _Encoding) -> Source:
     """Return the source with the encoding of its schemas and numbers. Raises UsageError."""
     from logctl.admin.records.numbers import NUMBER_FORMATS
     from logctl.cli.record.output import topic_forms
 
+    schemas, style_flags, is_json, *flags = encoding
     numbers = {}
     for part, flag, usual in zip(schemas, flags, topic_forms(session)(topic), strict=True):
         form = flag.value if flag else "string" if part.is_given or source.whole else usual

@@ -105,7 +105,7 @@ SchemaIdIn = Annotated[
 ]
 
 
-def checked_proto_path(session: Session, folders: list[str] | None, files: list[str | None]) -> tuple[str, ...]:
+def _proto_path(session: Session, folders: list[str] | None, files: list[str | None]) -> tuple[str, ...]:
     """Return the folders of --proto-path, then those of the context. Raises UsageError if no file needs them."""
     from logctl.admin.contexts.record_settings import record_settings
 
@@ -124,6 +124,13 @@ class SchemaReading(NamedTuple):
     files: dict[str, str | None]
     proto_path: tuple[str, ...]
     avro_json: bool
+
+    @classmethod
+    def of(
+        cls, session: Session, key_file: str | None, file: str | None, folders: list[str] | None, avro_json: bool
+    ) -> SchemaReading:
+        """Raises UsageError."""
+        return cls({"key": key_file, "value": file}, _proto_path(session, folders, [key_file, file]), avro_json)
 
 
 class SchemaFlags(NamedTuple):
@@ -178,7 +185,7 @@ class StyleFlags(NamedTuple):
         with_id = [part.file is None or part.id is not None for part in parts if part.is_given]
         if self.id_place is not None and not (any(with_id) if with_id else is_json):
             raise UsageError("--schema-id-in needs a schema id", "add --encode or --schema-id")
-        folders = checked_proto_path(session, self.proto_path, [part.file for part in parts])
+        folders = _proto_path(session, self.proto_path, [part.file for part in parts])
         in_header = None if self.id_place is None else self.id_place is IdPlace.HEADER
         return EncodingStyle(self.avro_json, in_header, folders)
 

@@ -77,7 +77,8 @@ def case(pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_the_id_of_an_excluded_subject_is_named_with_a_remedy_that_works(case: SchemaCase, tmp_path: Path) -> None:
     case.old.register("unused-value", avro_record("u"))
-    case.write(None, encoded(case.old.register("orders-value", avro_record("a"))))
+    header = "__value_schema_id", encoded(case.old.register("orders-value", avro_record("a")))[:5]
+    case.pair.source.produce(case.name, [NewRecord(None, encoded(1), (header,))])  # the data starts like id 1
     case.write((1 << 24).to_bytes(8), encoded(77))  # a number that starts like id 1, and an id of neither registry
     assert "the ids of excluded subjects stay behind" in case.run("--dry-run").out
     case.run()
