@@ -30,12 +30,11 @@ class FileMessages:
 
     def __init__(self, file: Any, name: str, *, has_indexes: bool) -> None:
         self._chosen, self._has_indexes = "", has_indexes
-        self._codec = ProtobufCodec(file)
         if name or not has_indexes:
-            self._chosen = self._codec.message_named(name)
+            self._chosen = ProtobufCodec(file).message_named(name)
             self._class = message_factory.GetMessageClass(file.pool.FindMessageTypeByName(self._chosen))
-        if not has_indexes:
-            self._codec = ProtobufCodec(file, self._chosen)
+        only = "" if has_indexes else self._chosen
+        self._codec = ProtobufCodec(file, only, is_local=True, expected=self._chosen)
         self._advice = "" if name or has_indexes or len(file.message_types_by_name) == 1 else f"; {_CHOICE}"
 
     def decode(self, payload: bytes) -> DecodedData:
@@ -113,7 +112,7 @@ def compiled_file(path: str, folders: Sequence[str]) -> Any:
                 raise ValueError(f"{file}, {error.message}" if importers else error.message) from None
         return parsed[identity]
 
-    return schema_of(Path(path), ()).descriptor
+    return schema_of(Path(path), ()).source_descriptor
 
 
 def last_file(descriptor_set: bytes) -> Any:

@@ -16,18 +16,22 @@ from logctl.schemas.codecs.protobuf_fields import checked_message
 
 _NAME_CHARACTERS_MAX: Final = 256
 """Two bytes of a record can stand for a name, so its length bounds the size of the document."""
+_AMBIGUITY: Final = "only the registered schema tells whether the entry types of maps count; use the schema registry"
 
 
 class ProtobufCodec:
     """`file`: the descriptor of the schema. `only`: the name of the message of all payloads, which then have no
-    indexes."""
+    indexes. `is_local`: the file is not the registered schema, so it is unknown whether indexes count the entry types
+    of maps; `expected` is then the message that a reader prefers."""
 
-    def __init__(self, file: Any, only: str = "") -> None:
+    def __init__(self, file: Any, only: str = "", *, is_local: bool = False, expected: str = "") -> None:
+        self._is_local = is_local
+        self._expected = expected
         self._pool = file.pool
         self._only = only
         files = _with_imports(file)
         self._has_any = "google/protobuf/any.proto" in files
-        self._file = files[file.name]
+        self._file = _indexed_file(files, file.name)
         self._field_names = _field_names(self._pool, files)
         self._indexes = dict(_messages(self._file.package, self._file.message_type, ()))
         if max((len(name) for proto in files.values() for name in _names(proto)), default=0) > _NAME_CHARACTERS_MAX:
@@ -74,6 +78,8 @@ class ProtobufCodec:
         if self._only:
             return data
         indexes = self._indexes[name]
+        if self._is_local and self._name_at(indexes, counts_entries=False) != name:
+            raise ValueError(f"the index of the Protobuf message {name} is unknown: {_AMBIGUITY}")
         return (b"\0" if indexes == (0,) else b"".join(map(zigzag, (len(indexes), *indexes)))) + data
 
     def indexed_class(self, payload: bytes) -> tuple[Any, int]:
@@ -109,14 +115,38 @@ class ProtobufCodec:
         count, position = read_zigzag(payload, 0)
         if not 0 <= count <= DEPTH_MAX:
             raise ValueError("the record's Protobuf message index cannot be read")
-        names, messages = [self._file.package], self._file.message_type
+        indexes = []
         for _ in range(count or 1):
             index, position = read_zigzag(payload, position) if count else (0, position)
+            indexes.append(index)
+        name = self._name_at(indexes, counts_entries=True)
+        if self._is_local and (other := self._name_at(indexes, counts_entries=False)) not in ("", name):
+            if name and self._expected not in (name, other):
+                raise ValueError(f"the record's message index selects {name} or {other}: {_AMBIGUITY}")
+            name = name if name and name == self._expected else other
+        if not name:
+            raise ValueError("the record refers to a Protobuf message that its schema does not define")
+        return name, position
+
+    def _name_at(self, indexes: Sequence[int], counts_entries: bool) -> str:
+        """Returns the full name of the message with these indexes, or an empty string."""
+        names, messages = [self._file.package], self._file.message_type
+        for index in indexes:
+            if not counts_entries:
+                messages = [message for message in messages if not message.options.map_entry]
             if not 0 <= index < len(messages) or messages[index].options.map_entry:
-                raise ValueError("the record refers to a Protobuf message that its schema does not define")
+                return ""
             names.append(messages[index].name)
             messages = messages[index].nested_type
-        return ".".join(filter(None, names)), position
+        return ".".join(filter(None, names))
+
+
+def _indexed_file(files: dict[str, Any], name: str) -> Any:
+    """Returns the file whose messages the indexes count. For Java, a schema that consists of one public import stands
+    for the imported file."""
+    file = files[name]
+    is_empty = not (file.message_type or file.enum_type or file.service or file.extension)
+    return files[file.dependency[0]] if is_empty and len(file.dependency) == len(file.public_dependency) == 1 else file
 
 
 def _with_imports(file: Any) -> dict[str, Any]:

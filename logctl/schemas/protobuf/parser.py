@@ -132,6 +132,12 @@ class ProtobufSchema(Schema):
         descriptor: FileDescriptor = pool_of(self._loadable[0]).FindFileByName(self.file.name)
         return descriptor
 
+    @property
+    def source_descriptor(self) -> FileDescriptor:
+        """Like `descriptor`, with the messages where protoc puts them."""
+        descriptor: FileDescriptor = pool_of(loadable(self.files)[0]).FindFileByName(self.file.name)
+        return descriptor
+
     def differences(self, writer: Self) -> Sequence[Mismatch]:
         return file_differences(self.files, writer.files)
 

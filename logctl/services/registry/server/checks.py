@@ -73,11 +73,11 @@ def missing_reference(reference: Reference) -> RegistryError:
 
 
 class TextSummary(NamedTuple):
-    """Digests of a schema's canonical text, of its normalised text, and of its JSON value, or else of its text. A text
+    """Digests of a schema's identities without and with normalizing, and of its JSON value, or else of its text. A text
     that cannot be parsed has an `error`, and only the last digest. `fault`: what a new schema may not have."""
 
-    canonical: bytes | None
-    normalized: bytes | None
+    canonical: tuple[bytes, ...]
+    normalized: tuple[bytes, ...]
     document: bytes
     has_sorted_keys: bool
     error: str = ""
@@ -86,7 +86,8 @@ class TextSummary(NamedTuple):
     def equals(self, other: TextSummary, normalize: bool) -> bool:
         if self.error or other.error:
             return self.document == other.document
-        return self.normalized == other.normalized if normalize else self.canonical == other.canonical
+        own, others = (self.normalized, other.normalized) if normalize else (self.canonical, other.canonical)
+        return not set(own).isdisjoint(others)
 
     def is_spelling_of(self, other: TextSummary) -> bool:
         """Whether the schemas are equal if the order of keys and the spelling of numbers do not count."""
@@ -110,21 +111,26 @@ def summary(source: UnparsedSchema) -> TextSummary:
             has_sorted_keys = text == json.dumps(document)
     schema = _parsed_or_error(source)
     if isinstance(schema, str):
-        return TextSummary(None, None, _digest(text), has_sorted_keys, schema)
+        return TextSummary((), (), _digest(text), has_sorted_keys, schema)
     fault = next(iter(schema.faults.values()), "")
-    return TextSummary(_digest(schema.text), _digest(schema.normalized_text), _digest(text), has_sorted_keys, "", fault)
+    canonical, normalized = (tuple(map(_digest, schema.identities(normalize))) for normalize in (False, True))
+    return TextSummary(canonical, normalized, _digest(text), has_sorted_keys, "", fault)
 
 
 def summaries(sources: Sequence[UnparsedSchema]) -> list[TextSummary]:
     return [summary(source) for source in sources]
 
 
-def stored_text(source: UnparsedSchema, normalize: bool) -> tuple[str, TextSummary]:
-    """The text to store for a new schema; the given text if it cannot be parsed."""
-    if (text_summary := summary(source)).error:
-        return source.text, text_summary
-    schema = _parsed(source)
-    return schema.normalized_text if normalize else schema.text, text_summary
+def stored_text(source: UnparsedSchema, normalize: bool, client_normalizes: bool) -> tuple[str, list[TextSummary]]:
+    """Returns the text to store for a new schema, or the given text if it cannot be parsed, and the summaries to look
+    for among the stored schemas, the closest first."""
+    if (own := summary(source)).error:
+        return source.text, [own]
+    text, identities = _parsed(source).as_request(normalize, client_normalizes)
+    digests = [(_digest(identity),) for identity in identities]
+    return text, [
+        own._replace(normalized=digest) if normalize else own._replace(canonical=digest) for digest in digests
+    ]
 
 
 def require_valid(new: UnparsedSchema, earlier: Sequence[UnparsedSchema]) -> None:

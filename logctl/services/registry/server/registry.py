@@ -128,10 +128,11 @@ class Registry:
     async def _parsed(self, request: Registration, normalize: bool) -> Registration:
         """With the text to store, and the stored contents that are the same schema. An import keeps the text."""
         is_import = self.state.mode(request.subject) == "IMPORT"
-        keeps_text = is_import and not normalize
+        keeps_text, client_normalizes = is_import and not normalize, normalize
         normalize = normalize or self.state.config(request.subject).get("normalize") is True
         content = self._with_numbered_references(request.content)
-        text, forms = await self._workers.run(checks.stored_text, Resolver(self.state).source(content), normalize)
+        source = Resolver(self.state).source(content)
+        text, forms = await self._workers.run(checks.stored_text, source, normalize, client_normalizes)
         references = _ordered(content.references, normalize)
         stored = [version.content for version in self.state.versions(request.subject, deleted=True)]
         stored += [version.content for version in self.state.by_id.get(request.id or -1, ())[-1:]]
@@ -144,22 +145,29 @@ class Registry:
         equal = self._equal(
             request.subject, forms, {other: known[other] for other in similar if other in known}, normalize
         )
-        if forms.error and not (equal or is_import):
-            raise checks.invalid_schema(forms.error)
+        if forms[0].error and not (equal or is_import):
+            raise checks.invalid_schema(forms[0].error)
         is_descriptor = content.schema_type == PROTOBUF and content.text.split() == [content.text.strip()]
         text = content.text if keeps_text and not is_descriptor else text
         return request._replace(content=content._replace(text=text, references=references), equal=equal)
 
     def _equal(
-        self, subject: str, wanted: TextSummary, stored: Mapping[Content, TextSummary], normalize: bool
+        self, subject: str, forms: Sequence[TextSummary], stored: Mapping[Content, TextSummary], normalize: bool
     ) -> set[Content]:
-        """Karapace stores JSON with sorted keys, while its clients go on sending their own order. Such a text counts
+        """Returns the contents with the first of the `forms` that a live version has, or else with the very first.
+
+        Karapace stores JSON with sorted keys, while its clients go on sending their own order. Such a text counts
         only if no live version has the client's order, so that a client keeps the id that it has."""
-        equal = {content for content, summary in stored.items() if summary.equals(wanted, normalize)}
-        if any(version.content in equal for version in self.state.versions(subject)):
-            return equal
-        return equal | {
-            content for content, summary in stored.items() if summary.has_sorted_keys and summary.is_spelling_of(wanted)
+        matches = [
+            {content for content, summary in stored.items() if summary.equals(form, normalize)} for form in forms
+        ]
+        for equal in matches:
+            if any(version.content in equal for version in self.state.versions(subject)):
+                return equal
+        return matches[0] | {
+            content
+            for content, summary in stored.items()
+            if summary.has_sorted_keys and summary.is_spelling_of(forms[0])
         }
 
     def _with_numbered_references(self, content: Content) -> Content:

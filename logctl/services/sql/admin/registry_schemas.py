@@ -240,7 +240,8 @@ def _has_text(registered: RegisteredCodec, text: str) -> bool:
     from logctl.schemas.formats import InvalidSchema, parse
 
     try:
-        return bool(parse(registered.schema_type, text).text == registered.schema.text)
+        wanted = parse(registered.schema_type, text).as_request(normalize=False, client_normalizes=False)
+        return not set(wanted.identities).isdisjoint(registered.schema.identities(normalize=False))
     except InvalidSchema:
         return False
 
