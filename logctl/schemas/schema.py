@@ -82,7 +82,7 @@ class Schema:
         return RequestedSchema(identities[0], identities)
 
     @property
-    def identity(self) -> str:
+    def resolved_text(self) -> str:
         """A text that is equal for schemas that Confluent's registry finds by each other within a subject, whether
         their types are referenced or written out. Empty if the format has no such text."""
         return ""

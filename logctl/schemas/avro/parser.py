@@ -15,7 +15,7 @@ from functools import cached_property
 from typing import Any, Self
 
 from logctl.schemas.avro.resolution import fits_default, resolution_differences
-from logctl.schemas.avro.text import as_json, identity_json
+from logctl.schemas.avro.text import as_json, resolved_json
 from logctl.schemas.avro.types import NO_DEFAULT, PRIMITIVES, AvroField, AvroType
 from logctl.schemas.comparison import Mismatch
 from logctl.schemas.json_text import check_nesting, quoted, read_json, without_comments, write_json
@@ -61,11 +61,11 @@ class AvroSchema(Schema):
         return write_json(as_json(self.root, self.defined, normalize=True))
 
     @property
-    def identity(self) -> str:
+    def resolved_text(self) -> str:
         try:
-            return write_json(identity_json(self.root))
+            return write_json(resolved_json(self.root))
         except RecursionError:
-            return repr((self.text, [schema.text for _, schema in all_references(self.references)]))
+            return ""
 
     def standalone(self) -> Any:
         """The schema as a JSON value for a codec, with each referenced type defined at its first use."""

@@ -18,9 +18,9 @@ def as_json(root: AvroType, define: Container[str] | None, normalize: bool = Fal
     return _Writer(define, normalize).write(root, "")
 
 
-def identity_json(root: AvroType) -> Any:
+def resolved_json(root: AvroType) -> Any:
     """Returns a value that is equal for the schemas that Java's library calls equal, docs and aliases included."""
-    return _IdentityWriter(None, normalize=True).write(root, "")
+    return _ResolvedWriter(None, normalize=True).write(root, "")
 
 
 class _Writer:
@@ -80,7 +80,7 @@ class _Writer:
         return with_sorted_keys(value) if self.normalize else value
 
 
-class _IdentityWriter(_Writer):
+class _ResolvedWriter(_Writer):
     def write(self, node: AvroType, namespace: str) -> Any:
         if node.is_error or node.doc == "" or not _RESERVED.isdisjoint(node.properties):
             properties = {key: value for key, value in node.properties.items() if key not in _RESERVED}

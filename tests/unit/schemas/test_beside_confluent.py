@@ -35,7 +35,8 @@ def relation(answer):
     new = parsed(answer["type"], answer["schema"], answer.get("references"))
     old = parsed(answer["type"], answer["old"], answer.get("old_references"))
     is_comparable = answer.get("references") in (None, answer.get("old_references"))
-    return is_comparable and (new.identity or new.text) == (old.identity or old.text), not new.differences(old)
+    is_same = is_comparable and (new.resolved_text or new.text) == (old.resolved_text or old.text)
+    return is_same, not new.differences(old)
 
 
 def test_the_same_schemas_are_valid():

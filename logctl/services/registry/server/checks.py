@@ -74,7 +74,8 @@ def missing_reference(reference: Reference) -> RegistryError:
 
 class TextSummary(NamedTuple):
     """Digests of a schema's identities without and with normalizing, and of its JSON value, or else of its text. A text
-    that cannot be parsed has an `error`, and only the last digest. `fault`: what a new schema may not have."""
+    that cannot be parsed has an `error`, and only the last digest. `fault`: what a new schema may not have.
+    `resolved`: the digest of its `resolved_text`, if it has that text."""
 
     canonical: tuple[bytes, ...]
     normalized: tuple[bytes, ...]
@@ -82,6 +83,7 @@ class TextSummary(NamedTuple):
     has_sorted_keys: bool
     error: str = ""
     fault: str = ""
+    resolved: bytes = b""
 
     def equals(self, other: TextSummary, normalize: bool) -> bool:
         if self.error or other.error:
@@ -114,7 +116,8 @@ def summary(source: UnparsedSchema) -> TextSummary:
         return TextSummary((), (), _digest(text), has_sorted_keys, schema)
     fault = next(iter(schema.faults.values()), "")
     canonical, normalized = (tuple(map(_digest, schema.identities(normalize))) for normalize in (False, True))
-    return TextSummary(canonical, normalized, _digest(text), has_sorted_keys, "", fault)
+    resolved = _digest(resolved_text) if (resolved_text := schema.resolved_text) else b""
+    return TextSummary(canonical, normalized, _digest(text), has_sorted_keys, "", fault, resolved)
 
 
 def summaries(sources: Sequence[UnparsedSchema]) -> list[TextSummary]:

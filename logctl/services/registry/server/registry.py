@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final, cast
 
-from logctl.schemas.formats import PROTOBUF
+from logctl.schemas.formats import AVRO, PROTOBUF
 from logctl.services.registry.model import decisions
 from logctl.services.registry.model.decisions import Registration, WriteDecision
 from logctl.services.registry.model.errors import Code, RegistryError
@@ -65,7 +65,7 @@ class Registry:
         if not self.state.versions(request.subject, deleted):
             return None
         found = decisions.find(self.state, request, deleted)
-        return found or decisions.find(self.state, await self._parsed(request, normalize), deleted)
+        return found or decisions.find(self.state, await self._parsed(request, normalize, deleted), deleted)
 
     async def require_parsable(self, request: Registration) -> None:
         source = Resolver(self.state).source(self._with_numbered_references(request.content))
@@ -125,8 +125,9 @@ class Registry:
             )
         return unchecked
 
-    async def _parsed(self, request: Registration, normalize: bool) -> Registration:
-        """With the text to store, and the stored contents that are the same schema. An import keeps the text."""
+    async def _parsed(self, request: Registration, normalize: bool, deleted: bool = False) -> Registration:
+        """With the text to store, and the stored contents that are the same schema. An import keeps the text.
+        `deleted`: the request also looks among the soft-deleted versions."""
         is_import = self.state.mode(request.subject) == "IMPORT"
         keeps_text, client_normalizes = is_import and not normalize, normalize
         normalize = normalize or self.state.config(request.subject).get("normalize") is True
@@ -145,11 +146,21 @@ class Registry:
         equal = self._equal(
             request.subject, forms, {other: known[other] for other in similar if other in known}, normalize
         )
+        searched = [version.content for version in self.state.versions(request.subject, deleted)]
+        if forms[0].resolved and equal.isdisjoint(searched):  # second, so that a client keeps the id of its own text
+            candidates = set(searched).intersection(similar) if references else searched
+            equal |= await self._resolving_to(forms[0].resolved, candidates)
         if forms[0].error and not (equal or is_import):
             raise checks.invalid_schema(forms[0].error)
         is_descriptor = content.schema_type == PROTOBUF and content.text.split() == [content.text.strip()]
         text = content.text if keeps_text and not is_descriptor else text
         return request._replace(content=content._replace(text=text, references=references), equal=equal)
+
+    async def _resolving_to(self, digest: bytes, contents: Collection[Content]) -> set[Content]:
+        """Returns the contents whose resolved text has this digest. A generated Java class sends its schema with the
+        referenced types written out."""
+        known = await self._forms_of([content for content in contents if content.schema_type == AVRO])
+        return {content for content in contents if content in known and known[content].resolved == digest}
 
     def _equal(
         self, subject: str, forms: Sequence[TextSummary], stored: Mapping[Content, TextSummary], normalize: bool

@@ -58,12 +58,35 @@ def test_a_subject_may_have_any_printable_character(registry: RegistryClient, su
 
 
 def test_normalising_finds_a_schema_with_other_property_order(registry: RegistryClient) -> None:
-    first, second = (A[:-1] + tail for tail in (',"y":1,"x":2}', ',"x":2,"y":1}'))
-    registry.register("s", first)
-    assert registry.send("POST", "/subjects/s", {"schema": second}).code == 40403
-    assert registry.call("POST", "/subjects/s?normalize=True", {"schema": second})["id"] == 1
+    registry.register("s", '{"y":1,"x":2}', "JSON")
+    second = {"schema": '{"x":2,"y":1}', "schemaType": "JSON"}
+    assert registry.send("POST", "/subjects/s", second).code == 40403
+    assert registry.call("POST", "/subjects/s?normalize=True", second)["id"] == 1
     assert registry.call("PUT", "/config/s", {"normalize": True}) == {"normalize": True}
-    assert registry.register("s", second) == 1
+    assert registry.register("s", second["schema"], "JSON") == 1
+
+
+def test_avro_is_found_with_its_references_written_out(registry: RegistryClient) -> None:
+    written_out = CUSTOMER.replace('"Address"', ADDRESS)
+    registry.register("address", ADDRESS)
+    referring = registry.register("s", CUSTOMER, references=[("Address", "address", 1)])
+    found = registry.call("POST", "/subjects/s", {"schema": written_out})
+    assert (found["id"], found["schema"]) == (referring, CUSTOMER)
+    assert registry.register("s", written_out) == referring
+    assert registry.get("/subjects/s/versions") == [1]
+    assert registry.send("POST", "/subjects/s", {"schema": written_out.replace("zip", "city")}).code == 40403
+    registry.call("DELETE", "/subjects/s")
+    assert registry.call("POST", "/subjects/s?deleted=true", {"schema": written_out})["id"] == referring
+    assert registry.register("s", written_out) != referring
+
+
+def test_avro_properties_have_no_order_but_each_stored_order_keeps_its_id(registry: RegistryClient) -> None:
+    first, second, third = (A[:-1] + "".join(f',"{key}":1' for key in keys) + "}" for keys in ("yxz", "zyx", "xzy"))
+    registry.call("PUT", "/mode/s", {"mode": "IMPORT"})
+    for schema_id, text in enumerate((first, second), 1):
+        registry.call("POST", "/subjects/s/versions", {"schema": text, "id": schema_id})
+    registry.call("PUT", "/mode/s", {"mode": "READWRITE"})
+    assert [registry.register("s", f" {text}") for text in (first, second, third)] == [1, 2, 2]
 
 
 def test_an_incompatible_schema_is_refused_with_its_field(registry: RegistryClient) -> None:
