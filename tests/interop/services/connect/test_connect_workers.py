@@ -155,7 +155,7 @@ def test_a_postgresql_table_is_copied_although_the_worker_and_a_node_are_killed(
         wait_until(has_stored_the_end_of_the_snapshot, "the source's offset", PATIENCE_S)
         change_rows(postgres, 3)
         services.signal_service(service_named("connect"), signal.SIGKILL)
-        wait_for_states(connect="died")
+        wait_for_states(connect="died", registry="running")
         change_rows(postgres, 4)
         logctl(*up)
         change_rows(postgres, 5)
