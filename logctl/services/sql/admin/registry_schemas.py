@@ -202,8 +202,10 @@ class _RegistrySchemas:
         row, unwrapped = row_type(columns), is_unwrapped(columns, data_format)
         name = "Key" if subject.endswith("-key") else "Value"
         schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == data_format)
-        source = SchemaSource(schema_type, schema_text(row.members[0] if unwrapped else row, data_format, name))
         latest = self._latest(subject)
+        for_java = latest is None or not _has_earlier_spelling(latest, name)
+        text = schema_text(row.members[0] if unwrapped else row, data_format, name, for_java=for_java)
+        source = SchemaSource(schema_type, text)
         if latest is not None and latest.has_rules:
             raise OperationFailed(
                 f"the schema of subject {subject} has rules, such as field encryption, that logctl SQL cannot apply",
@@ -234,6 +236,18 @@ def _root_type(registered: RegisteredCodec) -> ColumnType:
         return SchemaTypes().of_message(codec.indexed_class(b"\0")[0].DESCRIPTOR)
     except ValueError:
         raise UnusableSchema(f"the Protobuf schema with the id {registered.id} defines no message") from None
+
+
+def _has_earlier_spelling(registered: RegisteredCodec, name: str) -> bool:
+    """Return whether this is a JSON Schema that only release f93c5efa wrote. Its subject keeps that spelling, because
+    Confluent's registry takes the change to `oneOf` for incompatible."""
+    from logctl.services.sql.model.row_schemas import schema_text
+
+    if registered.schema_type != "JSON":
+        return False
+    root = with_types(_root_type(registered), DECLARED_TYPES)
+    earlier, current = (schema_text(root, "JSON_SR", name, for_java=for_java) for for_java in (False, True))
+    return earlier != current and _has_text(registered, earlier)
 
 
 def _has_text(registered: RegisteredCodec, text: str) -> bool:

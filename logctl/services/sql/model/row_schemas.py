@@ -37,6 +37,8 @@ _JSON_SCHEMA: Final[dict[str, dict[str, str]]] = {
     "TIME": {"type": "string", "format": "time"},
     "TIMESTAMP": {"type": "string", "format": "date-time"},
 }
+_CONNECT_TYPES: Final = {"MAP": "map", "DECIMAL": "bytes", "BLOB": "bytes"}
+"""Without these, Connect's converter reads an empty struct, a double and a string."""
 _PROTOBUF: Final = {
     "BOOLEAN": ("bool",),
     "INTEGER": ("int32",),
@@ -55,12 +57,13 @@ _MICROSECOND: Final = timedelta(microseconds=1)
 _DOUBLE: Final = struct.Struct("<d")
 
 
-def schema_text(root: ColumnType, data_format: DataFormat, name: str) -> str:
-    """`root`: the STRUCT of the columns, or the type of an unwrapped column. `name`: of the record or message."""
+def schema_text(root: ColumnType, data_format: DataFormat, name: str, *, for_java: bool = True) -> str:
+    """`root`: the STRUCT of the columns, or the type of an unwrapped column. `name`: of the record or message. Without
+    `for_java`, a JSON Schema is that of release f93c5efa."""
     if data_format == "AVRO":
         return json.dumps(_avro_type(root, f"logctl.{name}"))
     if data_format == "JSON_SR":
-        return json.dumps({"title": name} | _json_schema(root))
+        return json.dumps({"title": name} | _json_schema(root, for_java))
     imports: set[str] = set()
     message = _message(root, name, imports)
     head = ['syntax = "proto3";', "package logctl;", *(f'import "{file}";' for file in sorted(imports))]
@@ -82,10 +85,25 @@ def _avro_type(column_type: ColumnType, full_name: str) -> Any:
     return {"type": "bytes", "logicalType": "decimal", **size} if kind == "DECIMAL" else _AVRO[kind]
 
 
-def _json_schema(column_type: ColumnType) -> dict[str, Any]:
+def _json_schema(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
+    schema = _json_keywords(column_type, [_nullable(member, for_java) for member in column_type.members])
+    if for_java and column_type.kind == "TIME":
+        return schema | {"format": "time-local"}  # `time` needs an offset, and Java's deserializer checks formats
+    if for_java and column_type.kind in _CONNECT_TYPES:
+        return schema | {"connect.type": _CONNECT_TYPES[column_type.kind]}
+    return schema
+
+
+def _nullable(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
+    """Connect's converter ignores `connect.type` beside a list of types."""
+    schema = _json_schema(column_type, for_java)
+    if for_java and column_type.kind in _CONNECT_TYPES:
+        return {"oneOf": [{"type": "null"}, schema]}
+    return schema | {"type": [schema["type"], "null"]}
+
+
+def _json_keywords(column_type: ColumnType, members: list[dict[str, Any]]) -> dict[str, Any]:
     """Objects are closed, so that adding a column is a compatible change."""
-    members = [_json_schema(member) for member in column_type.members]
-    members = [member | {"type": [member["type"], "null"]} for member in members]
     if column_type.kind == "STRUCT":
         properties = dict(zip(column_type.names, members, strict=True))
         return {"type": "object", "properties": properties, "additionalProperties": False}

@@ -38,7 +38,7 @@ _MESSAGES: Final = {
     "google.type.Date": "DATE",
     "google.type.TimeOfDay": "TIME",
 }
-_JSON_FORMATS: Final = {"date": "DATE", "time": "TIME", "date-time": "TIMESTAMPTZ"}
+_JSON_FORMATS: Final = {"date": "DATE", "time": "TIME", "time-local": "TIME", "date-time": "TIMESTAMPTZ"}
 
 
 def as_columns(root: ColumnType, anonymous_name: str, replaced: Mapping[str, ColumnType]) -> tuple[SqlColumn, ...]:

@@ -25,6 +25,7 @@ from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.formats.decoding import UnreadableRecords
 from logctl.services.sql.model.formats.encoding import RowEncoder
+from logctl.services.sql.model.schema_columns import CONNECT_DECIMAL
 from logctl.wire.record_chunk import BinaryColumn
 
 FORMATS = ["AVRO", "PROTOBUF", "JSON_SR"]
@@ -186,6 +187,33 @@ def test_every_type_gets_a_schema_that_a_deserializer_reads(database, client, sc
         found, nulls = (ProtobufDeserializer(message_class(text, "Value"))(value, context) for value in values)
         assert (found.L, found.D.year, found.AT.nanos, found.N.A[0].X.value) == (-(2**63), 1969, 1000, b"\0\x80")
         assert (found.HasField("I"), nulls.HasField("I")) == (True, False)
+
+
+def test_a_json_schema_is_annotated_for_java_and_an_earlier_spelling_is_kept(database, registry, schemas, topic):
+    """Confluent's deserializer and converter 8.1.5 read these properties as a map, a decimal, bytes and a time."""
+    kinds = {"M": "MAP(VARCHAR, BOOLEAN)", "P": "DECIMAL(4,2)", "Y": "BLOB", "T": "TIME"}
+    decimal = {"title": CONNECT_DECIMAL, "connect.parameters": {"connect.decimal.precision": "4", "scale": "2"}}
+    earlier = {
+        "M": {"type": ["object", "null"], "additionalProperties": {"type": ["boolean", "null"]}},
+        "P": {"type": ["number", "null"], **decimal},
+        "Y": {"type": ["string", "null"], "contentEncoding": "base64"},
+        "T": {"type": ["string", "null"], "format": "time"},
+    }
+    schema = {"title": "Value", "type": "object", "properties": earlier, "additionalProperties": False}
+    prefix = b"\0" + registry.register(f"{topic}-value", schema, "JSON").to_bytes(4)
+
+    def written(topic: str, columns: dict[str, str]) -> bytes:
+        relation = relation_of(columns, topic=topic, value_format="JSON_SR")
+        return encoded(database, relation, [", ".join(["NULL"] * len(columns))], schemas=schemas)[0].value
+
+    assert written(topic, kinds) == prefix + b'{"M":null,"P":null,"Y":null,"T":null}'
+    written(topic, kinds | {"B": "BOOLEAN"})
+    assert registry.get(f"/subjects/{topic}-value/versions/2/schema")["properties"].items() > earlier.items()
+
+    written(f"{topic}-new", kinds)
+    properties = registry.get(f"/subjects/{topic}-new-value/versions/1/schema")["properties"]
+    assert [properties[name]["oneOf"][1]["connect.type"] for name in "MPY"] == ["map", "bytes", "bytes"]
+    assert properties["T"]["format"] == "time-local"
 
 
 @pytest.mark.parametrize("data_format", FORMATS)
