@@ -43,7 +43,7 @@ class AvroSchema(Schema):
         self.references = references
         remarks, plain_text = SchemaRemarks(), without_comments(text)
         if plain_text != text:
-            remarks.warn("the schema has comments, which a registry does not store and only Java's Avro parser reads")
+            remarks.warn("the schema has comments, which are not stored and which other Avro parsers may refuse")
         parser = _Parser(_referenced_types(references), remarks)
         self.root = parser.parse(read_json(plain_text, remarks), "", "")
         self.defined: dict[str, AvroType] = parser.defined
@@ -116,11 +116,11 @@ class _Parser:
         for first, again, path in self._repeated:
             if _outline(first) != _outline(again):
                 raise _invalid(path, f"the Avro type {quoted(first.name)} is already defined differently")
-            self._warn(path, f"the type {quoted(first.name)} is defined again, which only Java's Avro parser accepts")
+            self._warn(path, f"the type {quoted(first.name)} is defined again, which other Avro parsers may refuse")
         for field, path in self._defaults:
             if not fits_default(field):
                 problem = f"the default {quoted(field.default)} does not fit the field's type"
-                self._warn(path, f"{problem}; Confluent's registry and Java's code generator refuse such a default")
+                self._warn(path, f"{problem}; Confluent's registry refuses such a default in a new schema")
 
     def _warn(self, path: str, problem: str) -> None:
         self.remarks.warn(_invalid(path, problem).message)
@@ -196,7 +196,9 @@ class _Parser:
             return named
         if name in self._awaited:
             named, _, use = self._awaited.pop(name)
-            self._warn(use, f"the type {quoted(name)} is used before its definition, which older Avro parsers refuse")
+            self._warn(
+                use, f"the type {quoted(name)} is used before its definition, which other Avro parsers may refuse"
+            )
         self.defined[name] = named
         return named
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -10,6 +11,9 @@ from logctl.common.files.text import decoded, read_bytes
 from logctl.schemas.codecs.codec import Codec
 from logctl.schemas.formats import AVRO, PROTOBUF, parse
 from logctl.schemas.schema import require_library
+
+_AVRO_START = re.compile(rb'(?:\xef\xbb\xbf)?\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)\s*+)*+[{\["]')
+"""JSON, perhaps after a byte order mark and comments."""
 
 
 class FileCodecs(NamedTuple):
@@ -27,11 +31,11 @@ def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
     path, _, message = location.partition(":")
     data = read_bytes(path, "schema")
     try:
-        if path.endswith(".proto") or data.lstrip()[:1] not in (b"{", b"[", b'"'):
+        if path.endswith(".proto") or not _AVRO_START.match(data):
             return _protobuf(path, data, message, proto_path)
         if message:
             raise ValueError(f"the message name {message} applies only to Protobuf schemas")
-        texts = [parse(AVRO, decoded(data, path)).text]
+        texts = [parse(AVRO, decoded(data, path), existing=True).text]
         return FileCodecs(AVRO, AvroCodec(texts, has_id=False, is_strict=True), AvroCodec(texts, is_strict=True))
     except (ValueError, UsageError, RecursionError) as error:
         raise UsageError(f"the schema {path} cannot be used: {error}") from None

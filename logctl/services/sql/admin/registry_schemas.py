@@ -254,7 +254,7 @@ def _has_text(registered: RegisteredCodec, text: str) -> bool:
     from logctl.schemas.formats import InvalidSchema, parse
 
     try:
-        wanted = parse(registered.schema_type, text).as_request(normalize=False, client_normalizes=False)
+        wanted = parse(registered.schema_type, text, existing=True).as_request(normalize=False, client_normalizes=False)
         return not set(wanted.identities).isdisjoint(registered.schema.identities(normalize=False))
     except InvalidSchema:
         return False

@@ -91,6 +91,11 @@ def test_keys_have_a_schema_of_their_own_for_masks():
     assert (masked.key, json.loads(masked.value)["n"]) == (b'{"id":"***"}', "***")
 
 
+def test_an_avro_file_may_have_comments_and_the_names_of_other_registries(tmp_path):
+    (tmp_path / "state.avsc").write_text('/* Licence */ // v1\n{"type": "enum", "name": "S", "symbols": ["a-b"]}')
+    assert "a-b" in repr(RecordSchemas("state.avsc").decode(b"\0"))
+
+
 def test_avro_without_a_schema_id_must_fit_strictly(tmp_path):
     (tmp_path / "text.avsc").write_text('"string"')
     with pytest.raises(ValueError, match="not valid UTF-8"):
