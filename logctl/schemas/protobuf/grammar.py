@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from itertools import count
 from typing import Any, NamedTuple
 
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto
@@ -197,9 +196,10 @@ class _Reader:
         """Names the entry types of the message's map fields, when all names that they must avoid are known."""
         fields = (member for member in message.field if member.type == _Field.TYPE_MESSAGE)
         for entry, member in zip((nested for nested in message.nested_type if not nested.name), fields, strict=True):
-            stem = json_name(f"_{member.name}") + "Entry"
-            names = (f"{stem}{number or ''}" for number in count())
-            entry.name = member.type_name = next(name for name in names if f"{scope}.{name}" not in self.types)
+            name = json_name(f"_{member.name}") + "Entry"
+            while f"{scope}.{name}" in self.types:
+                name += str(len(self.types))
+            entry.name = member.type_name = name
             self.types.add(f"{scope}.{entry.name}")
             self.written.implied.add(f"{scope}.{entry.name}")
             self.written.uses.append(TypeUse(member, "type_name", scope, 0))
@@ -384,12 +384,12 @@ class _Reader:
 
 def _add_optional_oneofs(message: DescriptorProto) -> None:
     """Gives each optional field of proto3 the oneof that protoc gives it."""
-    names = {member.name for member in (*message.field, *message.oneof_decl)}
+    names = {member.name for member in message.field} | {oneof.name for oneof in message.oneof_decl}
     for member in message.field:
         if member.proto3_optional:
             name = "_" + member.name.removeprefix("_")
             while name in names:
-                name = f"X{name}"
+                name = f"X{name}" if f"X{name}" not in names else f"{name}{len(names)}"
             names.add(name)
             member.oneof_index = len(message.oneof_decl)
             message.oneof_decl.add(name=name)

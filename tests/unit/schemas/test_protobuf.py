@@ -3,16 +3,29 @@
 from __future__ import annotations
 
 import base64
+import json
+from importlib.resources import files
+from pathlib import Path
 
 import pytest
 from google.protobuf import api_pb2, struct_pb2
-from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorProto
+from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorProto, FileDescriptorSet
 from google.protobuf.message_factory import GetMessageClass
+from grpc_tools import protoc
 
+from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.compatibility import incompatibilities
 from logctl.schemas.formats import InvalidSchema, parse
-from logctl.schemas.protobuf.built_in import BUILT_IN_FILES
+from logctl.schemas.protobuf.built_in import BUILT_IN_FILES, CONFLUENT_SOURCES
+from logctl.schemas.protobuf.descriptors import scopes_of
 
+CONFLUENT = json.loads(Path(__file__).with_name("protobuf_of_confluent.json").read_text())
+DEFAULTS = r"""message M {
+  optional float a = 1 [default = 0.1]; optional float b = 2 [default = 16777217];
+  optional double c = 3 [default = 1e100]; optional double d = 4 [default = 0.30000000000000004];
+  optional int64 e = 010 [default = -0x10];
+  optional bytes f = 6 [default = "a'\x01é" '\n']; optional string g = 7 [default = "\u00e9\ud83d\ude00"];
+}"""
 EVERY_PROTO2_FEATURE = r"""
 package shop.v1;
 import "google/protobuf/descriptor.proto";
@@ -79,6 +92,93 @@ def test_text_and_descriptor_give_one_schema(source, capfd):
     assert normalized.normalized_text == schema.normalized_text
     assert incompatibilities("FULL", normalized, [(1, schema)]) == []
     assert capfd.readouterr() == ("", "")
+
+
+@pytest.mark.parametrize("source", [EVERY_PROTO2_FEATURE, EVERY_PROTO3_FEATURE, DEFAULTS], ids=["2", "3", "defaults"])
+def test_a_text_gives_the_descriptor_that_protoc_makes(source, tmp_path):
+    (tmp_path / "confluent").mkdir()
+    (tmp_path / "confluent/meta.proto").write_text(CONFLUENT_SOURCES["confluent/meta.proto"])
+    (tmp_path / "default").write_text(source)
+    includes = [f"-I{tmp_path}", f"-I{files('grpc_tools') / '_proto'}"]
+    assert protoc.main(["protoc", *includes, f"-o{tmp_path / 'set'}", "default"]) == 0
+    compiled = FileDescriptorSet.FromString((tmp_path / "set").read_bytes()).file[0]
+    from_protoc, schema = parse("PROTOBUF", encoded(compiled)), parse("PROTOBUF", source)
+    # protoc adds each field's JSON name, and the bytes of options have no fixed order.
+    own = FileDescriptorProto.FromString(schema.source_descriptor.serialized_pb)
+    assert from_protoc.text == parse("PROTOBUF", encoded(own)).text
+    for file in (own, compiled):
+        for _, owner in scopes_of(file):
+            for field in (*getattr(owner, "field", ()), *owner.extension):
+                field.ClearField("json_name")
+                field.ClearField("options")
+            owner.ClearField("options")
+    assert own == compiled
+
+
+def finds(sent, stored, normalize=False):
+    wanted = parse("PROTOBUF", sent).as_request(normalize, normalize).identities
+    return not set(wanted).isdisjoint(parse("PROTOBUF", stored).identities(normalize))
+
+
+@pytest.mark.parametrize("case", CONFLUENT["texts"], ids=lambda case: case["sent"][19:70])
+def test_a_text_is_accepted_if_confluent_accepts_it(case):
+    if case["stored"] is None:
+        with pytest.raises(InvalidSchema):
+            parse("PROTOBUF", case["sent"])
+        return
+    schema = parse("PROTOBUF", case["sent"])
+    assert parse("PROTOBUF", schema.text).text == schema.text
+    assert finds(case["sent"], case["stored"])
+    for message in schema.descriptor.message_types_by_name.values():
+        assert GetMessageClass(message)().SerializeToString() == b""
+
+
+@pytest.mark.parametrize("case", CONFLUENT["forms"], ids=range(len(CONFLUENT["forms"])))
+def test_the_forms_that_confluent_stores_have_its_indexes_and_find_each_other(case):
+    for form in ("sent", "stored", "normalized", "stored_descriptor"):
+        codec = ProtobufCodec(parse("PROTOBUF", case[form]).descriptor)
+        for name, indexes in case["indexes"].items():
+            message_class, _ = codec.indexed_class(bytes(2 * number for number in (len(indexes), *indexes)))
+            assert message_class.DESCRIPTOR.full_name == f"p.{name}"
+        assert finds(case[form], case["sent"], normalize=form == "normalized")
+
+
+@pytest.mark.parametrize(
+    ("body", "named"),
+    [
+        ("google.protobuf.Timestamp a = 1;", "google/protobuf/timestamp.proto"),
+        ("int32 a = 1 [(validate.rules).int32.gt = 0];", "(validate.rules).int32.gt"),
+        ("enum A { X = 0; } enum B { X = 0; }", "M.X"),
+        ("int32 a = 1; int32 b = 1;", "duplicate field number"),
+        ("map<string, string> a = 1; message N {}", "M.N"),
+    ],
+)
+def test_what_other_tools_refuse_or_misread_is_warned_of(body, named):
+    (warning,) = proto(f"message M {{ {body} }}").warnings
+    assert named in warning
+    assert proto("message M { message N {} map<string, string> a = 1; }").warnings == []
+
+
+def test_enums_of_two_files_that_share_a_value_name_keep_their_names_in_records():
+    colour = ("colour.proto", proto("enum Other { UNKNOWN = 0; } enum Colour { UNKNOWN = 0; RED = 1; }"))
+    schema = proto("enum Size { UNKNOWN = 0; RED = 2; } message M { Colour colour = 1; Size size = 2; }", colour)
+    codec, document = ProtobufCodec(schema.descriptor), {"colour": "RED", "size": "RED"}
+    assert codec.encode(document) == b"\0\x08\1\x10\2"
+    assert codec.decode(b"\0\x08\1\x10\2").document == document
+
+
+def test_a_schema_of_one_public_import_has_the_messages_of_that_file():
+    schema = proto('import public "m.proto";', ("m.proto", proto("package p; message A {} message B {}")))
+    assert ProtobufCodec(schema.descriptor).decode(b"\2\2").message == "p.B"
+
+
+def test_a_reference_is_read_with_the_version_of_its_import_that_the_schema_names():
+    old, new = (("id.proto", proto(text)) for text in ("message Id {}", "enum Id { NONE = 0; }"))
+    inner = ("inner.proto", proto('import "id.proto"; message Inner { Id id = 1; }', old))
+    schema = proto('import "inner.proto"; message M { Inner inner = 1; }', inner, new)
+    assert schema.descriptor.pool.FindFieldByName("Inner.id").enum_type.name == "Id"
+    with pytest.raises(InvalidSchema, match=r'in the import "inner\.proto": "Id" is not defined'):
+        proto('import "inner.proto";', inner, ("id.proto", proto("")))
 
 
 @pytest.mark.parametrize("module", [api_pb2, struct_pb2])
