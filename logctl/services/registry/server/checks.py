@@ -7,6 +7,7 @@ import hashlib
 import json
 from collections.abc import Sequence
 from contextlib import suppress
+from decimal import Decimal
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
@@ -80,7 +81,8 @@ class TextSummary(NamedTuple):
     canonical: tuple[bytes, ...]
     normalized: tuple[bytes, ...]
     document: bytes
-    has_sorted_keys: bool
+    ordered: bytes | None
+    """Of the JSON value with the text's order of keys, which `document` sorts."""
     error: str = ""
     fault: str = ""
     resolved: bytes = b""
@@ -95,6 +97,13 @@ class TextSummary(NamedTuple):
         """Whether the schemas are equal if the order of keys and the spelling of numbers do not count."""
         return self.document == other.document or self.equals(other, normalize=True)
 
+    def is_stored_form_of(self, sent: TextSummary) -> bool:
+        """Whether another registry may have stored this text for the `sent` one: Karapace sorts keys, and Confluent's
+        registry writes 1e3 as 1E+3."""
+        if self.ordered == self.document:
+            return self.is_spelling_of(sent)
+        return self.ordered is not None and self.ordered == sent.ordered
+
 
 class CompatibilityVerdict(NamedTuple):
     """`problems`: why the new schema is not compatible. `unchecked`: what the verdict leaves out."""
@@ -105,19 +114,18 @@ class CompatibilityVerdict(NamedTuple):
 
 def summary(source: UnparsedSchema) -> TextSummary:
     """Raises RegistryError only for a missing library."""
-    text, has_sorted_keys = source.text, False
+    text, ordered = source.text, None
     if source.schema_type != PROTOBUF:
-        with suppress(ValueError, RecursionError):
-            document = json.loads(text)
-            text = json.dumps(document, sort_keys=True)
-            has_sorted_keys = text == json.dumps(document)
+        with suppress(ValueError, RecursionError, ArithmeticError):
+            document = json.loads(text, parse_float=lambda digits: {"\0": str(Decimal(digits).normalize())})
+            text, ordered = json.dumps(document, sort_keys=True), _digest(json.dumps(document))
     schema = _parsed_or_error(source)
     if isinstance(schema, str):
-        return TextSummary((), (), _digest(text), has_sorted_keys, schema)
+        return TextSummary((), (), _digest(text), ordered, schema)
     fault = next(iter(schema.faults.values()), "")
     canonical, normalized = (tuple(map(_digest, schema.identities(normalize))) for normalize in (False, True))
     resolved = _digest(resolved_text) if (resolved_text := schema.resolved_text) else b""
-    return TextSummary(canonical, normalized, _digest(text), has_sorted_keys, "", fault, resolved)
+    return TextSummary(canonical, normalized, _digest(text), ordered, "", fault, resolved)
 
 
 def summaries(sources: Sequence[UnparsedSchema]) -> list[TextSummary]:

@@ -167,19 +167,14 @@ class Registry:
     ) -> set[Content]:
         """Returns the contents with the first of the `forms` that a live version has, or else with the very first.
 
-        Karapace stores JSON with sorted keys, while its clients go on sending their own order. Such a text counts
-        only if no live version has the client's order, so that a client keeps the id that it has."""
+        Another registry's spelling counts only if no live version has the client's, so that a client keeps its id."""
         matches = [
             {content for content, summary in stored.items() if summary.equals(form, normalize)} for form in forms
         ]
         for equal in matches:
             if any(version.content in equal for version in self.state.versions(subject)):
                 return equal
-        return matches[0] | {
-            content
-            for content, summary in stored.items()
-            if summary.has_sorted_keys and summary.is_spelling_of(forms[0])
-        }
+        return matches[0] | {content for content, summary in stored.items() if summary.is_stored_form_of(forms[0])}
 
     def _with_numbered_references(self, content: Content) -> Content:
         """A reference to version -1 means the latest version at this time."""

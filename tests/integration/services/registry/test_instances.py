@@ -289,6 +289,33 @@ def test_nothing_is_written_while_another_kind_of_registry_has_the_group(
             assert registry.client.register("s", A) == 1
 
 
+def test_a_dry_run_names_the_problems_of_a_topic_and_writes_nothing(node: Node, topic: str) -> None:
+    words = ("service", "registry", "run", "--dry-run", "--topic", topic, "--group", topic, "-b", node.address)
+    missing = run_command(*words, "-o", "json")
+    assert (missing.code, [problem["kind"] for problem in missing.json["problems"]]) == (0, ["topic-missing"])
+    create_topic(node, topic, "cleanup.policy=delete", partitions=2)
+    values = {"broken": b'{"id":1,"schema":"{"}', ":.team:orders": b'{"id":5,"schema":"{}"}', "cut": b'{"id":7,"sch'}
+    entries = [(Key("SCHEMA", subject, 1).encode(), value) for subject, value in values.items()]
+    with connected(node) as cluster:
+        writer = TableWriter(cluster, topic, topic, Deadline(60))
+        writer.cover_marker(writer.write(entries), NewRecord(Key("NOOP").encode(), b"{}"))
+        other = GroupMember(Coordinators(cluster), topic, ClassicMembership("sr", "v0", "sr-1", 300_000))
+        wait_until(lambda: other.join(Deadline(60)) and other.metadata.member_id, "the other registry has joined")
+        end, checked = table_end(cluster, topic, Deadline(60)), run_command(*words, "-o", "json")
+        other.leave(Deadline(60))
+        assert (checked.code, checked.json["next_id"], table_end(cluster, topic, Deadline(60))) == (1, 8, end)
+    assert [(problem["severity"], problem["kind"], problem["name"]) for problem in checked.json["problems"]] == [
+        ("error", "partitions", topic),
+        ("error", "topic-setting", topic),
+        ("error", "context", ":.team:orders"),
+        ("error", "skipped-record", "offset 2"),
+        ("error", "other-registry", topic),
+        ("error", "unparsable", "broken:1"),
+        ("warning", "default-level", topic),
+    ]
+    assert run_command(*words, "--detach").code == run_command("service", "registry", "run", "-o", "json").code == 2
+
+
 def test_a_reader_that_may_have_missed_tombstones_must_load_again(node: Node, topic: str) -> None:
     create_topic(node, topic, "cleanup.policy=compact", "delete.retention.ms=3600000")
     now_s = [0.0]

@@ -61,7 +61,7 @@ def test_a_recorded_topic_is_served_and_clients_find_their_ids(program: str, pro
         version = asyncio.run(taken.registry.find(Registration(entry["subject"], content), False, deleted=True))
         assert (entry["subject"], version and version.id) == (entry["subject"], entry["id"])
         if content.schema_type == "PROTOBUF":
-            assert " " not in asyncio.run(taken.registry.serialized(version.content))
+            assert " " not in asyncio.run(taken.registry.in_other_format(version.content))
     assert taken.register("props", avro_record("x", name="P")) == 2
     assert ["compatibilityGroup" in warning for warning in taken.warnings] == [True] * (program == "confluent")
 
@@ -84,7 +84,7 @@ def test_versions_that_cannot_be_parsed_are_served_found_and_named_as_not_compar
     ]
     taken = TakenOver(records)
     assert taken.problems() == [("proto:1", "unparsable"), ("avro:1", "unparsable"), ("orphan:1", "missing-reference")]
-    assert asyncio.run(taken.registry.serialized(taken.state.with_id(1)[0].content)) == "message {"
+    assert asyncio.run(taken.registry.in_other_format(taken.state.with_id(1)[0].content)) == "message {"
     assert (taken.register("avro", '{ "type": "Unknown" }'), taken.warnings) == (1, [])
     with pytest.raises(RegistryError, match="SCHEMA_TYPE_CHANGED"):
         taken.register("proto", '"int"')
