@@ -25,7 +25,7 @@ DOCUMENT_MAX_BYTES: Final = 64 << 20
 RECORD_MAX_BYTES: Final = 128 << 20
 """A file that becomes one record. By default a broker refuses a request of more than 100 MiB."""
 OUTPUT_MAX_BYTES: Final = 192 << 20
-"""A saved plan, or a line of a dashboard recording. A plan for 100,000 ACLs has 160 MiB and 8,400,000 values. Only
+"""A saved plan, or a line of a dashboard recording. A plan for 100,000 ACLs has about 8,400,000 values. Only
 content as logctl writes it, which repeats a few names, is held in 1 GiB at this size."""
 ARTIFACT_MAX_BYTES: Final = 512 << 20
 """Files that are not parsed into values: indexes, executables and other files that are copied to machines."""
