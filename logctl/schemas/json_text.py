@@ -15,6 +15,8 @@ _TOKEN = re.compile(r'"(?:[^"\\]++|\\.)*+"?|[\[\]{}]|[-\w.+]++', re.DOTALL)
 _STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]++|\\.)*+"?|//[^\r\n]*+|/\*.*?(?:\*/|\Z)', re.DOTALL)
 _SPACE = " \t\r\n"
 _MAX_NUMBER_LENGTH = 400
+_INFINITE = "infinite"
+"""The key of a fault."""
 
 
 class _Fraction(float):
@@ -97,8 +99,8 @@ class _NumberReader:
     def fraction(self, spelling: str) -> float:
         number = _Fraction(self._short(spelling))
         number.spelling = spelling
-        if not math.isfinite(number) and "number out of range" not in self._remarks.faults:
-            self._remarks.fault("number out of range", self._out_of_range(spelling).message)
+        if not math.isfinite(number) and _INFINITE not in self._remarks.faults:
+            self._remarks.fault(_INFINITE, self._out_of_range(spelling).message)
         return number
 
     def integer(self, spelling: str) -> int:

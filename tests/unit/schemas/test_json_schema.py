@@ -217,6 +217,10 @@ COMPATIBLE = [
     (TEXT, {"not": NULL}),
     (TEXT, {"oneOf": [NULL, TEXT]}),
     ({"oneOf": [TEXT, INTEGER]}, {"anyOf": [NUMBER, NULL, TEXT]}),
+    (
+        {"anyOf": [NUMBER | {"maximum": 1}, NUMBER | {"exclusiveMinimum": 1}]},
+        {"oneOf": [NUMBER | {"maximum": 1}, NUMBER | {"exclusiveMinimum": 1}]},
+    ),
     ({"anyOf": [event("a"), event("b")]}, {"oneOf": [event("a"), event("b"), NULL]}),
     ({"oneOf": [having(a=TEXT), having(b=TEXT)]}, {"oneOf": [having(a=TEXT), having(b=TEXT), having(c=TEXT)]}),
     ({"oneOf": [TEXT, NULL]}, {"type": ["string", "null"]}),
@@ -285,6 +289,11 @@ INCOMPATIBLE = [
     (pair(TEXT), pair(TEXT, TEXT), "ITEM_ADDED_TO_OPEN_CONTENT_MODEL #/items/1"),
     (pair(TEXT, TEXT, rest=False), pair(TEXT, rest=False), "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL #/items/1"),
     (pair(TEXT), pair(TEXT, rest=False), "ADDITIONAL_ITEMS_REMOVED #/additionalItems"),
+    (
+        {"anyOf": [NUMBER | {"maximum": 1}, NUMBER | {"minimum": 1}]},
+        {"oneOf": [NUMBER | {"maximum": 1}, NUMBER | {"minimum": 1}]},
+        "COMBINED_TYPE_CHANGED #/",
+    ),
     ({"anyOf": [INTEGER, NUMBER]}, {"oneOf": [INTEGER, NUMBER]}, "COMBINED_TYPE_CHANGED #/"),
     ({"anyOf": [having(a=TEXT), having()]}, {"oneOf": [having(a=TEXT), having()]}, "COMBINED_TYPE_CHANGED #/"),
     ({"allOf": [INTEGER, NUMBER]}, {"oneOf": [INTEGER, NUMBER]}, "COMBINED_TYPE_CHANGED #/"),

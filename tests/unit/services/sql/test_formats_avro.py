@@ -139,3 +139,8 @@ def test_named_types_that_multiply_give_a_bounded_type():
         schema = {"type": "record", "name": f"N{level}", "fields": fields}
     assert len(str(SchemaTypes().of_avro(parse("AVRO", json.dumps(schema)).root))) < 500_000
     assert "ends too early" in outcome(readers(schema)[0], b"\0")
+
+
+def test_a_json_choice_that_leads_back_to_itself_is_a_json_column():
+    schema = parse("JSON", '{"anyOf": [{"$ref": "#"}, {"type": "null"}]}')
+    assert str(SchemaTypes().of_json_schema(schema.root)) == "JSON"

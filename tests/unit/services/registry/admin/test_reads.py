@@ -139,6 +139,14 @@ def test_files_are_checked_without_a_registry(tmp_path, extension, template, old
     assert problem["name"].endswith("id")
 
 
+def test_a_commented_avro_file_is_registered_with_a_warning_and_the_id_of_the_plain_schema(registry, tmp_path):
+    schema_id = registry.register("plain", ADDRESS)
+    (file := tmp_path / "address.avsc").write_text(f"/* Licence */ {ADDRESS}")
+    assert "comments" in logctl("schema", "check", file, "--against", file).err
+    assert "comments" in logctl("schema", "register", "commented", file, "-y").err
+    assert registry.get("/subjects/commented/versions/1")["id"] == schema_id
+
+
 def test_references_between_files_are_files(tmp_path):
     (tmp_path / "address.avsc").write_text(ADDRESS)
     (customer := tmp_path / "customer.avsc").write_text(CUSTOMER)
