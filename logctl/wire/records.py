@@ -260,6 +260,17 @@ def unchecked_records(
         yield Record(header.base_offset + delta, timestamp, key, value, headers)
 
 
+def has_undated_record(batch: Buffer, header: BatchHeader) -> bool:
+    """Whether a record has the timestamp -1. The records are decoded only if their bytes contain that timestamp's
+    delta. Raises InvalidRecord or DecompressionFailed."""
+    if header.has_log_append_time:
+        return False
+    data = record_data(header, batch, compression.DEFAULT_LIMIT_BYTES)
+    if _zigzag(-1 - header.base_timestamp) not in bytes(data):
+        return False
+    return any(record.timestamp == -1 for record in unchecked_records(batch, header))
+
+
 def control_type(batch: Buffer) -> tuple[int, bytes]:
     """Type (CONTROL_...) and value of the first record of a control batch; CONTROL_EMPTY if it has no record."""
     for record in iter_records(batch, limit_bytes=1 << 20):

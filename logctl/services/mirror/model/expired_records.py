@@ -1,7 +1,8 @@
 """Finds the records at the start of a copy that are older than a time.
 
 A record has the earlier of two times: its own timestamp, if it has one, and that of its transaction's marker, which is
-the time of the copy. So a record that is dated in the future does not keep all later records.
+the time of the copy. So a record that is dated in the future does not keep all later records. A batch expires
+as a whole, with its latest record.
 
 ListOffsets counts markers, and skips records without a timestamp. The search therefore begins at the last marker before
 that answer: everything before an expired marker has expired.
@@ -17,9 +18,10 @@ from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import PartitionUnreadable, Portion, SpanReader, fetch_options
+from logctl.client.span_reader import PartitionUnreadable, Portion, SpanReader, WalkedBatch, fetch_options
 from logctl.common.errors import LogctlError
-from logctl.wire.records import BatchHeader
+from logctl.wire.errors import WireError
+from logctl.wire.records import BatchHeader, has_undated_record
 
 _FETCH: Final = fetch_options(committed=True, count=1)._replace(max_wait_ms=100)
 _LOOK_BACKS: Final = (256, 4_096, 65_536)
@@ -44,14 +46,16 @@ class ExpirySearch:
     def is_done(self) -> bool:
         return self.offset >= self.limit or self.kept_ms is not None or self.error is not None
 
-    def take(self, batches: Iterable[tuple[BatchHeader, bool]], time_ms: int) -> None:
-        """Go on over the next batches, each with whether it is neither a marker nor aborted."""
-        for header, is_read in batches:
+    def take(self, batches: Iterable[WalkedBatch], time_ms: int) -> None:
+        """Go on over the next batches."""
+        for batch, header, is_read in batches:
             if self.is_done:
                 return
             if self._awaits_marker and not header.is_control:
                 continue
             time_of_batch_ms, is_dated = header.max_timestamp, min(header.base_timestamp, header.max_timestamp) >= 0
+            if is_dated and is_read and time_of_batch_ms < self.cutoff_ms:
+                is_dated = not _may_hide_undated_record(batch, header)
             if self._awaits_marker and time_of_batch_ms >= self.cutoff_ms:
                 self.kept_ms = min(time_of_batch_ms, self._stamped_ms or time_of_batch_ms)
             elif not is_read or (is_dated and time_of_batch_ms < self.cutoff_ms):
@@ -64,6 +68,14 @@ class ExpirySearch:
     def pass_batch(self, header: BatchHeader) -> None:
         """Count everything up to the end of the batch as expired."""
         self.offset, self._awaits_marker = max(self.offset, min(self.limit, header.last_offset + 1)), False
+
+
+def _may_hide_undated_record(batch: memoryview, header: BatchHeader) -> bool:
+    """A header has only the first and the latest timestamp. Records that cannot be decoded count as undated."""
+    try:
+        return header.count > 1 and has_undated_record(batch, header)
+    except WireError:
+        return True
 
 
 def find_expired(
@@ -92,7 +104,7 @@ def find_expired(
         if isinstance(event, PartitionUnreadable):
             searches[event.place].error = event.error
         elif isinstance(event, Portion) and not (search := searches[event.partition]).is_done:
-            search.take(((header, is_read) for _, header, is_read in event.walked), time_ms)
+            search.take(event.walked, time_ms)
             if search.is_done:
                 reader.drop([event.partition])
         if deadline.expired:

@@ -187,6 +187,24 @@ def test_records_without_a_timestamp_age_from_their_copying(pair: ClusterPair, m
     assert count(pair.target, "undated") == 0
 
 
+def test_records_without_a_timestamp_outlast_the_expired_records_of_their_batch(
+    pair: ClusterPair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pair.source.create("partly")
+    change(pair.source, "partly", str(30 * DAY_MS))
+    for timestamp_ms in (now_ms() - 8 * DAY_MS, -1, now_ms() - 8 * DAY_MS):
+        with monkeypatch.context() as patch:
+            patch.setattr("support.clusters.mirrors.now_ms", lambda time_ms=timestamp_ms: time_ms)
+            pair.source.fill("partly", 10)
+    run(pair, "partly")
+    pair.source.admin.delete_before("partly", 0, 30)
+    change(pair.source, "partly", WEEK)
+    run(pair, "partly")
+    pair.target.logctl("mirror", "resume", "partly", "--mirror", "partly", "--yes")
+    run(pair, "partly")
+    assert [record.timestamp for record in pair.target.records("partly").get(0, ())].count(-1) == 10
+
+
 def test_without_the_right_delete_the_brokers_keep_the_retention(pair: ClusterPair) -> None:
     source, target = pair
     source.create("denied")

@@ -22,6 +22,7 @@ from logctl.services.mirror.model.expired_records import ExpirySearch
 from logctl.services.mirror.model.topic_plan import PlannedTopic
 from logctl.services.mirror.model.topic_records import StoredTopic, decision_entry, stored_topics, topic_entry
 from logctl.services.mirror.model.topic_settings import UNLIMITED, deleting_changes
+from logctl.wire.records import NewRecord, build_batch, read_header
 
 MS, BYTES, POLICY, LAG = "retention.ms", "retention.bytes", "cleanup.policy", "min.compaction.lag.ms"
 DEFAULTS = {MS: "700", BYTES: "-1", POLICY: "delete", LAG: "0", "segment.ms": "700"}
@@ -196,6 +197,16 @@ def test_records_expire_by_their_own_time_or_their_markers_whichever_is_earlier(
     for number, batch in enumerate(batches.split()):
         times = dict.fromkeys(("base_timestamp", "max_timestamp"), int(batch[1:]))
         kinds = {"is_control": batch[0] == "m", "is_transactional": batch[0] != "n"}
-        header = SimpleNamespace(last_offset=number, **times, **kinds)
-        search.take([(header, batch[0] in "rn")], 100)
+        header = SimpleNamespace(last_offset=number, count=1, **times, **kinds)
+        search.take([(memoryview(b""), header, batch[0] in "rn")], 100)
+    assert search.offset == offset
+
+
+@pytest.mark.parametrize("codec", ["none", "gzip"])
+@pytest.mark.parametrize(("times", "offset"), [((10, 5, 20), 3), ((10, -1, 20), 0), ((10, 20, -1), 0)])
+def test_an_undated_record_keeps_its_batch(times: tuple[int, ...], offset: int, codec: str) -> None:
+    value = b"\x15"  # the delta from 10 to -1
+    batch = build_batch([NewRecord(None, value, (), time_ms) for time_ms in times], compression=codec)
+    search = ExpirySearch(0, 6, 9, 50)
+    search.take([(memoryview(batch), read_header(batch), True)], 100)
     assert search.offset == offset
