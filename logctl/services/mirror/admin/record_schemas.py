@@ -230,7 +230,8 @@ def _with_source(reading: Session, check: SchemaIdCheck, topics: Collection[str]
     uses, warnings = _sample(reading, topics, check.suspects)
     unresolved = check.unresolved(uses)
     affected = {use.topic for use in uses if use.id in unresolved.missing or use.id in unresolved.different}
-    return warnings + [f"{_undecodable(affected)}: {sentence}" for sentence in unresolved.sentences()]
+    problem = f"{_newest_records(affected)} cannot be decoded on the target"
+    return warnings + [f"{problem}: {sentence}" for sentence in unresolved.sentences()]
 
 
 def _without_source(session: Session, topics: Collection[str]) -> list[str]:
@@ -244,16 +245,17 @@ def _without_source(session: Session, topics: Collection[str]) -> list[str]:
     ]
     if lacking:
         warnings.append(
-            f"{_undecodable({use.topic for use in lacking})}: the target's registry lacks "
+            f"{_newest_records({use.topic for use in lacking})} may not be decodable on the target: they start like "
+            "data with a schema id, as other binary data can, and the target's registry lacks "
             f"{_ids_text({use.id for use in lacking})}; if the source's registry or a backup of it can be read, copy "
             "the schemas with `logctl schema export` and `logctl schema import`"
         )
     return warnings + reservation_warnings(versions)
 
 
-def _undecodable(topics: Collection[str]) -> str:
+def _newest_records(topics: Collection[str]) -> str:
     names = f"topic{'s' * (len(topics) > 1)} {listed(sorted(topics), _SHOWN)}"
-    return f"some of the newest records of {names} cannot be decoded on the target"
+    return f"some of the newest records of {names}"
 
 
 def _sample(session: Session, topics: Collection[str], wanted: Container[int] | None) -> tuple[_Uses, list[str]]:

@@ -109,11 +109,12 @@ def test_a_failover_without_the_source_names_the_ids_that_the_target_lacks(case:
     case.run()
     text = case.preview("--source-lost")
     assert re.search(r"last compared the schema registries \S+ \w+ ago", text)
-    assert ("cannot be decoded" in text, "no reserved ids" in text) == (False, False)
+    assert ("the target's registry lacks" in text, "no reserved ids" in text) == (False, False)
     case.write(None, encoded(2))  # as if its schema had been registered after the last check
     case.run()
     case.new.call("DELETE", f"/subjects/{PLACEHOLDER_SUBJECT}?permanent=true")
     text = case.preview("--source-lost")
+    assert ("may not be decodable" in text, "cannot be decoded" in text) == (True, False)
     assert ("lacks schema id 2;" in text, "no reserved ids" in text) == (True, True)
 
 
