@@ -11,9 +11,9 @@ from logctl.client.admin.groups import group_operations
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
-from logctl.services.mirror.admin.hidden_topics import hidden_topics
+from logctl.services.mirror.admin.hidden_topics import hidden_topics, without_hidden_patterns
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
-from logctl.services.mirror.model.account_rules import group_rule, topic_rule, with_items
+from logctl.services.mirror.model.account_rules import group_rule, topic_rule, with_items, with_pattern_warnings
 from logctl.services.mirror.model.acl_rules import is_deny, translate_acls
 from logctl.services.mirror.model.acls import failover_acls, read_acls
 from logctl.services.mirror.model.control import MirrorControl
@@ -45,6 +45,9 @@ def with_acls(
         return account._replace(unlisted={**hidden, **account.unlisted, AccountKind.ACL: acls.message}, may_deny=True)
     known = {*stored_topics(control), *(item.name for item in account.items if item.kind is AccountKind.TOPIC)}
     lists_all = AccountKind.TOPIC not in account.unlisted
+    if account.pattern_warnings:
+        visible = without_hidden_patterns(source, definition, acls, deadline, lists_all=lists_all)
+        account = with_pattern_warnings(account, visible)
     account = with_items(account, hidden_topics(source, definition, acls, known, deadline, lists_all=lists_all))
     wanted: set[AccessControlEntry] = set()
     present = wanted

@@ -68,6 +68,26 @@ def hidden_topics(
     ]
 
 
+def without_hidden_patterns(
+    source: Cluster,
+    definition: MirrorDefinition,
+    acls: Collection[AccessControlEntry],
+    deadline: Deadline,
+    *,
+    lists_all: bool,
+) -> MirrorDefinition:
+    """Return the definition without the topic patterns that match a hidden name, or that lie within a hidden prefix."""
+    widened = definition._replace(topics=(*definition.topics, *definition.excluded_topics), excluded_topics=())
+    names = [item.name for item in hidden_topics(source, widened, acls, (), deadline, lists_all=lists_all)]
+    prefixes = tuple(name.removesuffix("*") for name in names if is_pattern(name))
+
+    def visible(patterns: Collection[str]) -> tuple[str, ...]:
+        outside = (pattern for pattern in patterns if not literal_prefix(pattern).startswith(prefixes))
+        return tuple(pattern for pattern in outside if not any(matches(name, (pattern,)) for name in names))
+
+    return definition._replace(topics=visible(definition.topics), excluded_topics=visible(definition.excluded_topics))
+
+
 def _probe(name: str) -> str:
     return name.replace("*", _PROBE_SUFFIX)
 

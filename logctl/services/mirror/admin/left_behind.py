@@ -69,6 +69,8 @@ def chosen_items(account: SourceAccount, labels: Iterable[str]) -> set[ItemKey]:
         else:
             keys = [item.key for item in candidates if item.kind is kind and matches(item.name, (name,))]
         if not keys:
+            outstanding = (item for item in items.values() if item.kind is kind and item.is_outstanding)
+            named = named or next((item for item in outstanding if matches(item.name, (name,))), None)
             raise _nothing_to_leave(kind, name, named, [item.name for item in candidates if item.kind is kind])
         chosen.update(keys)
     return chosen
@@ -81,8 +83,11 @@ def _can_be_left(item: AccountItem) -> bool:
 
 def _nothing_to_leave(kind: AccountKind, name: str, item: AccountItem | None, names: Sequence[str]) -> OperationFailed:
     if item is not None and item.is_mirrored:
+        state = f"the mirror copies {kind} {name}"
+        if item.is_outstanding:
+            state = f"{kind} {item.name} is left behind only until the mirror can copy it ({explanation(item)[0]})"
         return OperationFailed(
-            f"--leave {item.label}: the mirror copies {kind} {name}",
+            f"--leave {kind}:{name}: {state}",
             f"to fail over without the {kind}, first add {_EXCLUDE[kind]} {shlex.quote(name)} to `logctl mirror run`",
         )
     message = or_near(f"--leave {kind}:{name} matches no {kind} that is selected and left behind", [name], names)

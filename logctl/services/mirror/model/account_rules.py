@@ -91,10 +91,16 @@ def classify(definition: MirrorDefinition, inventory: SourceInventory, coverage:
         for kind, names in ((AccountKind.USER, inventory.users), (AccountKind.QUOTA, inventory.quotas))
         for name in names
     ]
-    names = {AccountKind.TOPIC: inventory.topics.keys(), AccountKind.GROUP: inventory.groups.keys()}
-    listed = {kind: names[kind] for kind in names if names[kind] or kind not in inventory.unlisted}
-    account = SourceAccount((), dict(inventory.unlisted), pattern_warnings=tuple(pattern_warnings(definition, listed)))
-    return with_items(account, [*topics.values(), *groups, *others])
+    account = with_items(SourceAccount((), dict(inventory.unlisted)), [*topics.values(), *groups, *others])
+    return with_pattern_warnings(account, definition)
+
+
+def with_pattern_warnings(account: SourceAccount, definition: MirrorDefinition) -> SourceAccount:
+    """Replace the account's warnings with those for the definition's patterns."""
+    kinds = AccountKind.TOPIC, AccountKind.GROUP
+    names = {kind: [item.name for item in account.items if item.kind is kind] for kind in kinds}
+    listed = {kind: names[kind] for kind in kinds if names[kind] or kind not in account.unlisted}
+    return account._replace(pattern_warnings=tuple(pattern_warnings(definition, listed)))
 
 
 def with_items(account: SourceAccount, items: Iterable[AccountItem]) -> SourceAccount:
@@ -246,5 +252,7 @@ def _unmoved(group: str, offsets: Mapping[TopicPartition, int], coverage: Mirror
         return None
     if any(record is None or record.source_offset is None for record in records.values()):
         return coverage.reason_of_new_item
-    is_carried = all(record and record.carried == record.source_offset for record in records.values())
+    is_carried = all(
+        record and record.carried == record.source_offset and not record.is_foreign for record in records.values()
+    )
     return None if is_carried else AccountReason.NOT_MOVED

@@ -31,7 +31,8 @@ class GroupRecord(NamedTuple):
     read, or -1 if the map was that of an earlier topic. `written`: the offsets on the target that count as the
     mirror's, newest last. `inverted`: the translation by the map of the opposite mirror, which is stored on the source.
     `carried`: the last source offset whose translation was on the target, or was about to be committed there.
-    `kind`: the type of a share or streams group, else empty. `share`: of a share group.
+    `kind`: the type of a share or streams group, else empty. `share`: of a share group. `is_foreign`: the share
+    group's position on the target is not the mirror's, even if the source's offset was carried earlier.
     """
 
     source_offset: int | None
@@ -43,6 +44,7 @@ class GroupRecord(NamedTuple):
     carried: int | None = None
     kind: str = ""
     share: SharePosition | None = None
+    is_foreign: bool = False
 
     def has_carried(self, offset: int) -> bool:
         """Whether the translation of this offset, as the source stores it, has reached the target."""
@@ -58,11 +60,12 @@ def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
             topic, _, group = key.split("/", 2)
             for number, fields in decode(value)["offsets"].items():
                 offset, metadata, read_ms, generation, written, back, carried, *later = fields
-                kind, share, *_ = later or ("", None)
+                kind, share, *flags = later or ("", None)
                 position = None if share is None else SharePosition(*share[:3])
                 inverted = None if back is None else Translation(int(back[0]), Accuracy(back[1]))
                 record = GroupRecord(offset, metadata, read_ms, generation, tuple(written), inverted, carried)
-                records[group, (topic, int(number))] = record._replace(kind=kind, share=position)
+                record = record._replace(kind=kind, share=position, is_foreign=any(flags[:1]))
+                records[group, (topic, int(number))] = record
     return records
 
 

@@ -146,9 +146,10 @@ def next_record(found: GroupTranslation, stored: GroupRecord | None) -> GroupRec
         written = ()  # the group has committed on the target, so the earlier offsets are no longer the mirror's
     is_carried = found.verdict in (GroupVerdict.MOVE, GroupVerdict.IN_SYNC)
     carried = found.source_offset if is_carried else None if stored is None else stored.carried
+    is_foreign = found.kind == SHARE and found.verdict is GroupVerdict.FOREIGN_OFFSET
     record = GroupRecord(
         found.source_offset, found.metadata, found.read_ms, found.generation, written, found.inverted, carried
-    )._replace(kind=found.kind, share=found.share)
+    )._replace(kind=found.kind, share=found.share, is_foreign=is_foreign)
     return stored if stored is not None and record._replace(read_ms=stored.read_ms) == stored else record
 
 

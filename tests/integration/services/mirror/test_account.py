@@ -219,6 +219,9 @@ def test_topics_that_acls_hide_are_named_and_need_a_decision(tmp_path: Path) -> 
         assert undecided(pair) == undecided(pair, "--source-lost") == hidden
         assert "3 topics left behind" in target.logctl("mirror", "status").err
         target.logctl("mirror", "verify", code=6)
+        pair.run_once(*(f"--exclude={pattern}" for pattern in ("test-*", "pii.c*", "hidden", "*-typo")))
+        [unmatched] = target.logctl("mirror", "account", "-o", "json").json["pattern_warnings"]
+        assert "*-typo" in unmatched
         [leaving] = suggested(target.logctl("mirror", "failover", *QUIET, code=1))
         assert run_command(*leaving, *QUIET).code == 0
         target.logctl("mirror", "verify", "--strict")

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import pytest
 from support.generators.mirror_sources import GROUPS, TOPICS, GeneratedSelection, random_selection
 
+from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.mirror.admin.account_acls import acl_items
 from logctl.services.mirror.admin.account_report import account_document, account_lines, account_warnings, explanation
@@ -22,8 +23,9 @@ from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
 from logctl.services.mirror.model.acl_rules import translate_acls
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_records import GroupRecord
-from logctl.services.mirror.model.group_rules import is_followed
+from logctl.services.mirror.model.group_records import GroupRecord, changed_entries, group_records
+from logctl.services.mirror.model.group_rules import GroupTranslation, is_followed, next_record
+from logctl.services.mirror.model.offset_map import Accuracy, Translation
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.source_inventory import InventoryGroup, SourceInventory
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource, PatternType
@@ -210,6 +212,28 @@ def test_a_value_of_leave_that_names_nothing_to_leave_is_refused(label: str, err
     with pytest.raises(error) as refused:
         chosen_items(classify(DEFINITION, inventory, coverage), [label])
     assert words in refused.value.with_hint()
+
+
+@pytest.mark.parametrize("label", ["group:ops-1", "group:ops-*"])
+def test_leave_does_not_call_an_unreadable_group_copied(label: str) -> None:
+    inventory = SourceInventory(groups={"ops-1": InventoryGroup("classic", None, "access is denied")})
+    with pytest.raises(OperationFailed) as refused:
+        chosen_items(classify(DEFINITION, inventory, MirrorCoverage()), [label])
+    assert ("left behind" in refused.value.message, "access is denied" in refused.value.message) == (True, True)
+    assert "--exclude-group" in refused.value.with_hint()
+
+
+def test_a_share_group_is_not_moved_while_it_has_acknowledgements_on_the_target() -> None:
+    partition, stored = ("orders", 0), {}
+    inventory = SourceInventory({"orders": True}, {"tried": InventoryGroup("share", {partition: 12})})
+    moving = GroupTranslation("tried", partition, partition, 12, kind="share")
+    moving = moving._replace(translation=Translation(12, Accuracy.EXACT))
+    acknowledged = moving._replace(target=OffsetAndMetadata(12), target_finished=18)
+    for translation, reason in ((moving, None), (acknowledged, AccountReason.NOT_MOVED), (moving, None)):
+        record = next_record(translation, stored.get(("tried", partition)))
+        stored = group_records(MirrorControl("old", dict(changed_entries({}, {("tried", partition): record}))))
+        account = classify(DEFINITION, inventory, MirrorCoverage({"orders"}, group_records=stored))
+        assert account.items[-1].reason is reason
 
 
 @pytest.mark.parametrize("has_prefix", [False, True])
