@@ -29,8 +29,8 @@ from logctl.services.mirror.admin.states import (
     observe_mirrors,
 )
 from logctl.services.mirror.model.control import fence_slots, read_control, running_instances
+from logctl.services.mirror.model.held_settings import held_back_settings
 from logctl.services.mirror.model.names import check_mirror_name, control_topic, mirror_group, state_topics
-from logctl.services.mirror.model.topic_plan import held_back_settings
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
 
 

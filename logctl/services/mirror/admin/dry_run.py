@@ -33,7 +33,8 @@ from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition
 from logctl.services.mirror.model.share_groups import group_obstacles, read_offsets, share_names
-from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan, plan_topics
+from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan
+from logctl.services.mirror.model.topic_planner import plan_topics
 
 _SHOWN: Final = 20
 

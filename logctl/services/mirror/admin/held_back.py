@@ -24,8 +24,9 @@ from logctl.services.mirror.model.acl_rules import denies_writes
 from logctl.services.mirror.model.acls import failover_acls, held_back_acls, narrowed_acls, plan_acls, surplus_acls
 from logctl.services.mirror.model.control import ControlReader, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.held_settings import held_back_settings
 from logctl.services.mirror.model.progress import StopCause
-from logctl.services.mirror.model.topic_plan import held_back_settings, plan_topics
+from logctl.services.mirror.model.topic_planner import plan_topics
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.wire.access_control import AccessControlEntry
 

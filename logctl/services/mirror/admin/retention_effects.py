@@ -24,8 +24,8 @@ from logctl.services.mirror.model.acls import held_back_acls
 from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.copy_settings import effective_values
 from logctl.services.mirror.model.expired_records import ExpirySearch, find_expired
+from logctl.services.mirror.model.held_settings import held_back_settings
 from logctl.services.mirror.model.source_starts import SourceStarts
-from logctl.services.mirror.model.topic_plan import held_back_settings
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.services.mirror.model.topic_settings import (
     RETENTION_BYTES,

@@ -8,8 +8,9 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.copy_settings import CopySettings
+from logctl.services.mirror.model.held_settings import releasable_settings
 from logctl.services.mirror.model.selection import is_selected
-from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, TopicsPlan, releasable_settings
+from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, TopicsPlan
 from logctl.services.mirror.model.topic_records import StoredTopic, topic_entry
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
 from logctl.wire import errors

@@ -15,7 +15,8 @@ from logctl.services.mirror.model.definition import MirrorDefinition, MirroredTo
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.progress import PartitionStop
 from logctl.services.mirror.model.topic_changes import apply_topics
-from logctl.services.mirror.model.topic_plan import TopicsPlan, plan_topics
+from logctl.services.mirror.model.topic_plan import TopicsPlan
+from logctl.services.mirror.model.topic_planner import plan_topics
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
 from logctl.services.mirror.server.copy_retention import CopyRetention
 

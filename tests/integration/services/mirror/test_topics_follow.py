@@ -12,12 +12,12 @@ from support.waiting import wait_until
 
 from logctl.client.admin.configs import HELD_RETENTION
 from logctl.client.deadline import Deadline
-from logctl.services.mirror.model import topic_changes, topic_plan
+from logctl.services.mirror.model import topic_changes, topic_planner
 from logctl.services.mirror.model.acls import held_back_acls, read_acls
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.held_settings import held_back_settings
 from logctl.services.mirror.model.progress import StopCause
-from logctl.services.mirror.model.topic_plan import held_back_settings
 from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclPermission
 
@@ -218,8 +218,8 @@ def test_a_revoked_acl_does_not_return_through_the_opposite_mirror(pair: Cluster
 @pytest.mark.parametrize(
     ("name", "module", "function", "call"),
     [
-        ("raced-defaults", topic_plan, "create_topics", 1),
-        ("raced-settings", topic_plan, "create_topics", 2),
+        ("raced-defaults", topic_planner, "create_topics", 1),
+        ("raced-settings", topic_planner, "create_topics", 2),
         ("raced-creation", topic_changes, "create_topics", 1),
         ("raced-growth", topic_changes, "create_partitions", 1),
     ],
