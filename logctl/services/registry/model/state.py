@@ -14,6 +14,7 @@ from logctl.services.registry.model.records import HIGHEST_ID, Content, Entry, K
 LATEST: Final = -1
 DEFAULT_LEVEL: Final = "BACKWARD"
 DEFAULT_MODE: Final = "READWRITE"
+_BARRIER_KEY: Final = records.BARRIER.encode()
 
 IndexKey = TypeVar("IndexKey")
 
@@ -54,6 +55,9 @@ class RegistryState:
 
     def apply(self, key_bytes: bytes | None, value_bytes: bytes | None) -> None:
         """Raises UnusableRecord, after which further records may be applied."""
+        if key_bytes == _BARRIER_KEY:  # one follows each write, so decoding them would slow the start
+            self.has_records = True
+            return
         try:
             key, value = records.decode(key_bytes, value_bytes)
         except UnusableRecord as error:
