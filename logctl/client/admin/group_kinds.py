@@ -106,10 +106,10 @@ def _consumer_request(names: list[str]) -> Any:
     return ConsumerGroupDescribeRequest(group_ids=names)
 
 
-def describe_classic_request(names: list[str]) -> Any:
+def describe_classic_request(names: list[str], with_operations: bool = False) -> Any:
     from logctl.wire.messages.describe_groups import DescribeGroupsRequest
 
-    return DescribeGroupsRequest(groups=names)
+    return DescribeGroupsRequest(groups=names, include_authorized_operations=with_operations)
 
 
 def _share_request(names: list[str]) -> Any:

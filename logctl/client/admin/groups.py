@@ -120,9 +120,7 @@ def describe_classic(
 def group_operations(cluster: Cluster, group: str, deadline: Deadline) -> int:
     """Return a bit for each operation that the user may do on the group, which need not exist; 0 if no broker reports
     them. Each broker is asked, because a search for the coordinator would create __consumer_offsets."""
-    from logctl.wire.messages.describe_groups import DescribeGroupsRequest
-
-    request, client = DescribeGroupsRequest(groups=[group], include_authorized_operations=True), cluster.client
+    request, client = describe_classic_request([group], with_operations=True), cluster.client
     calls = [client.submit(cluster.address(node), request, _DESCRIBES_UNKNOWN_GROUPS) for node in cluster.brokers]
     client.wait(calls, deadline)
     operations = 0
