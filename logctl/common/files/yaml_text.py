@@ -132,8 +132,8 @@ class _Composer:
         if tag not in (_STANDARD + name for name in _TYPES[node.kind].split()):
             raise _refused_tag(f"{self._source}:{node.line}")
         node.is_text = tag == f"{_STANDARD}str"
-        if tag == f"{_STANDARD}null" and not node.is_null:
-            node.value = ""
+        if tag == f"{_STANDARD}null" and not node.is_null:  # the value would be lost
+            raise _refused_tag(f"{self._source}:{node.line}")
 
     def _fill(self, node: YamlNode, depth: int) -> None:
         """Add the entries of a list or mapping."""

@@ -69,6 +69,11 @@ def test_a_value_that_yaml_would_drop_is_refused_with_its_line_and_not_quoted(va
     assert "quote the value" in refused.value.hint
 
 
+def test_a_null_tag_does_not_drop_a_value() -> None:
+    with pytest.raises(UsageError, match=r"f\.yaml:2"):
+        load("a: 1\nb: !!null Secr3t", "f.yaml")
+
+
 def test_tags_that_state_a_type_are_read() -> None:
     text = "!!map {a: !!str 1, b: !!str null, c: !!int '2', d: !!seq [!!null '', ! '*', '!x'], e: !!bool 'true'}"
     assert load(text, "f.yaml") == {"a": "1", "b": "null", "c": 2, "d": [None, "*", "!x"], "e": True}
