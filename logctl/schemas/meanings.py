@@ -8,6 +8,7 @@ from typing import Any, Final, TypeVar
 
 from logctl.schemas.comparison import MAX_STEPS, READER, TOO_COMPLEX, WRITER, Mismatch
 from logctl.schemas.json_text import quoted
+from logctl.schemas.schema import shortened
 
 _Type = TypeVar("_Type")
 
@@ -41,12 +42,29 @@ def logical_type_change(path: str, new: str, old: str) -> Iterator[Mismatch]:
 
 
 def default_change(path: str, new: Any, old: Any) -> Iterator[Mismatch]:
-    if new != old:
+    if not _is_same_default(new, old):
         problem = (
             f"the default is {quoted(old)} in {WRITER} and {quoted(new)} in {READER}, "
             "so readers disagree about records without the field"
         )
         yield Mismatch("DEFAULT_CHANGED", path, problem)
+
+
+def _is_same_default(new: Any, old: Any) -> bool:
+    """The default of a record changes with its fields, so only the members of both versions are compared."""
+    if isinstance(new, dict) and isinstance(old, dict) and (shared := new.keys() & old.keys()):
+        return all(_is_same_default(new[name], old[name]) for name in shared)
+    return bool(new == old) and isinstance(new, bool) == isinstance(old, bool)
+
+
+def connect_scale_change(path: str, new: Any, old: Any) -> Iterator[Mismatch]:
+    """Yield a hazard if Connect's parameter `scale`, which is None where it is missing, differs."""
+    if new is not None and old is not None and str(new) != str(old):
+        problem = (
+            f"the decimal's scale is {shortened(str(old))} in {WRITER} and {shortened(str(new))} in {READER}, "
+            "so Connect misreads or refuses stored values"
+        )
+        yield Mismatch("DECIMAL_SCALE_CHANGED", path, problem)
 
 
 def bare_name(name: str) -> str:

@@ -70,14 +70,25 @@ def _field_changes(path: str, new: AvroType, old: AvroType) -> Iterator[Mismatch
         if field.default is not NO_DEFAULT and source.default is not NO_DEFAULT:
             yield from default_change(f"{path}.{field.name}", field.default, source.default)
     matched = {field for pair in pairs for field in pair}
-    dropped = {bare_name(field.name): field.name for field in old.fields if field not in matched}
-    for field in new.fields:
-        if field not in matched and field.default is not NO_DEFAULT and (name := dropped.get(bare_name(field.name))):
+    dropped = {position: field for position, field in enumerate(old.fields) if field not in matched}
+    by_name = {bare_name(field.name): field for field in dropped.values()}
+    for position, field in enumerate(new.fields):
+        if field in matched or field.default is NO_DEFAULT:
+            continue
+        replaced = by_name.get(bare_name(field.name))
+        if replaced is None and position in dropped and _kinds(dropped[position].type) == _kinds(field.type):
+            replaced = dropped[position]
+        if replaced is not None:
             problem = (
-                f"the field is named {shortened(name)} in {WRITER} and has no such alias in {READER}, "
-                "so its default replaces the stored values"
+                f"the field takes the place of {shortened(replaced.name)} in {WRITER}, whose stored values {READER} "
+                "drops; if that is the same field with a new name, add the old name as an alias"
             )
             yield Mismatch("FIELD_RENAMED_WITHOUT_ALIAS", f"{path}.{field.name}", problem)
+
+
+def _kinds(node: AvroType) -> set[tuple[str, str]]:
+    branches = node.members if node.kind == "union" else (node,)
+    return {(branch.kind, branch.short_name) for branch in branches if branch.kind != "null"}
 
 
 def _symbol_changes(path: str, new: AvroType, old: AvroType) -> Iterator[Mismatch]:

@@ -3,13 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Final
 
-from logctl.schemas.comparison import READER, WRITER, Mismatch
+from logctl.schemas.comparison import Mismatch
 from logctl.schemas.json_schema.graph import Subschema
-from logctl.schemas.json_text import quoted
-from logctl.schemas.meanings import default_change, logical_type_change, logical_type_of, value_changes
-from logctl.schemas.schema import shortened
+from logctl.schemas.meanings import (
+    connect_scale_change,
+    default_change,
+    logical_type_change,
+    logical_type_of,
+    value_changes,
+)
+
+_TIME_FORMATS: Final = ("date", "time", "date-time", "duration")
+_STEPS: Final = {
+    "properties": ".{}",
+    "prefixItems": "[{}]",
+    **dict.fromkeys(("items", "contains", "unevaluatedItems"), "[]"),
+    **dict.fromkeys(("additionalProperties", "patternProperties", "unevaluatedProperties"), "{{}}"),
+    **dict.fromkeys(("then", "else", "dependentSchemas"), ""),
+}
+"""The keywords with subschemas, and the format of their part of a path."""
 
 
 def json_value_changes(new: Subschema, old: Subschema) -> Iterator[Mismatch]:
@@ -37,20 +51,17 @@ def _members(node: Subschema) -> dict[tuple[str, str], Subschema]:
     """Return the subschemas of inner values and of alternatives, by their part of the path and their identity."""
     members: dict[tuple[str, str], Subschema] = {}
     for part in reversed(_parts(node)):
-        members |= {(f".{name}", ""): inner for name, inner in part.named("properties").items()}
-        members |= {(f"[{index}]", ""): inner for index, inner in part.named("prefixItems").items()}
-        for keyword, step in (("items", "[]"), ("additionalProperties", "{}")):
-            if (inner := part.one(keyword)) is not None:
-                members[step, ""] = inner
+        for keyword, step in _STEPS.items():
+            members |= {(step.format(key), f"{keyword} {key}"): inner for key, inner in part.named(keyword).items()}
         if len(branches := _branches(part)) > 1:
             members |= {("", _identity(branch)): branch for branch in branches}
     return members
 
 
 def _identity(branch: Subschema) -> str:
-    """Return what tells a branch from its siblings in both versions: its target, or its title and types."""
+    """Return what tells a branch from its siblings in both versions: its target, or its annotations and types."""
     source = branch.source if isinstance(branch.source, dict) else {}
-    return str(source.get("$ref") or (source.get("title"), source.get("required"), sorted(branch.types)))
+    return str(source.get("$ref") or (*map(source.get, ("title", "format", "required")), sorted(branch.types)))
 
 
 def _inner_pairs(new: Subschema, old: Subschema) -> Iterator[tuple[str, Subschema, Subschema]]:
@@ -68,15 +79,13 @@ def _changes(path: str, new: Subschema, old: Subschema) -> Iterator[Mismatch]:
     if "default" in now and "default" in before:
         yield from default_change(path, now["default"], before["default"])
     yield from logical_type_change(path, _logical_type(now), _logical_type(before))
-    scales = _scale(now), _scale(before)
-    if None not in scales and scales[0] != scales[1]:
-        problem = f"the decimal's scale is {quoted(scales[1])} in {WRITER} and {quoted(scales[0])} in {READER}"
-        yield Mismatch("DECIMAL_SCALE_CHANGED", path, f"{problem}, so Connect misreads or refuses stored values")
+    yield from connect_scale_change(path, _scale(now), _scale(before))
 
 
 def _logical_type(annotations: dict[str, Any]) -> str:
     """Connect's converter has the name of a logical type in `title`."""
-    return logical_type_of(annotations.get("title")) or shortened(str(annotations.get("format", "")))
+    spelling = annotations.get("format")
+    return logical_type_of(annotations.get("title")) or (str(spelling) if spelling in _TIME_FORMATS else "")
 
 
 def _scale(annotations: dict[str, Any]) -> Any:

@@ -30,6 +30,15 @@ class OptionReader:
             if field.is_extension or field.name != "uninterpreted_option":
                 yield from ((field, text) for text in _values(field, value))
 
+    def parameter(self, options: Message, name: str) -> str | None:
+        """Returns a parameter in Confluent's option `field_meta`."""
+        if not options.SerializePartialToString():
+            return None
+        for field, value in self._decoded(options).ListFields():
+            if field.full_name == "confluent.field_meta" and name in getattr(value, "params", ()):
+                return str(value.params[name])
+        return None
+
     def _decoded(self, options: Message) -> Message:
         if self.pool is None:
             return options

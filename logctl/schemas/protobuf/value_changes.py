@@ -8,9 +8,10 @@ from typing import Any, Final
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorProto
 
 from logctl.schemas.comparison import READER, WRITER, Mismatch
-from logctl.schemas.meanings import bare_name, default_change
+from logctl.schemas.meanings import bare_name, connect_scale_change, default_change
 from logctl.schemas.protobuf.built_in import BUILT_IN_FILES
 from logctl.schemas.protobuf.descriptors import messages_of, package_scope, scalar_name
+from logctl.schemas.protobuf.options import OptionReader
 
 _Field = FieldDescriptorProto
 _SIGNED_32, _SIGNED_64 = range(-(2**31), 2**31), range(-(2**63), 2**63)
@@ -28,13 +29,17 @@ def protobuf_value_changes(
 ) -> Iterator[Mismatch]:
     """Each side is a schema's imports followed by its own file. Types are matched by name."""
     (new_messages, new_enums), (old_messages, old_enums) = _declarations(new), _declarations(old)
+    new_options, old_options = OptionReader(new), OptionReader(old)
     for name, message in new_messages.items():
         if (before := old_messages.get(name)) is not None:
             reserved = [range(span.start, span.end) for span in before.reserved_range]
             yield from _number_changes(name, "field", message.field, before.field, reserved)
             written = {field.number: field for field in before.field}
             for field in (field for field in message.field if field.number in written):
-                yield from _type_changes(f"{name}.{field.name}", field, written[field.number])
+                path, source = f"{name}.{field.name}", written[field.number]
+                yield from _type_changes(path, field, source)
+                scales = new_options.parameter(field.options, "scale"), old_options.parameter(source.options, "scale")
+                yield from connect_scale_change(path, *scales)
     for name, enum in new_enums.items():
         if (before := old_enums.get(name)) is not None:
             reserved = [range(span.start, span.end + 1) for span in before.reserved_range]

@@ -86,6 +86,12 @@ def test_avro_types(old, new, kind):
 def test_avro_defaults_aliases_and_inner_types():
     assert places(avro("string", default="EUR"), avro("string", default="USD")) == [("DEFAULT_CHANGED", "f")]
     assert places(avro("string"), avro("string", default="USD")) == []
+    assert places(avro("int"), avro(["null", "int"], name="g", default=None)) == [("FIELD_RENAMED_WITHOUT_ALIAS", "g")]
+    assert places(avro("int"), avro("string", name="g", default="")) == []
+    x, y = {"name": "x", "type": "int"}, {"name": "y", "type": "int", "default": 0}
+    point = avro(record(x, name="Point"), default={"x": 1})
+    assert places(point, avro(record(x, y, name="Point"), default={"x": 1, "y": 0})) == []
+    assert places(point, avro(record(x, y, name="Point"), default={"x": 2, "y": 0})) == [("DEFAULT_CHANGED", "f")]
     assert places(avro("int"), avro("int", name="F", default=0)) == [("FIELD_RENAMED_WITHOUT_ALIAS", "F")]
     assert places(avro(decimal(9, 2)), avro(decimal(9, 3), name="g", aliases=["f"])) == [("DECIMAL_SCALE_CHANGED", "g")]
 
@@ -131,6 +137,16 @@ def test_protobuf(old, new, expected):
     assert places(proto(old), proto(new)) == expected
 
 
+def test_the_scale_that_connect_gives_a_protobuf_decimal():
+    def money(scale):
+        meta = f'[(confluent.field_meta) = {{params: [{{key: "scale", value: "{scale}"}}]}}]'
+        body = f'import "confluent/type/decimal.proto"; message M {{ confluent.type.Decimal a = 1 {meta}; }}'
+        return parse("PROTOBUF", f'syntax = "proto3"; {body}')
+
+    assert places(money(2), money(4)) == [("DECIMAL_SCALE_CHANGED", "M.a")]
+    assert places(money(2), money(2)) == []
+
+
 def test_protobuf_defaults():
     def field(default):
         return proto(f"optional int32 a = 1 {default};", "proto2")
@@ -167,6 +183,12 @@ def test_json_schema():
     assert places(json_schema({"format": "date"}), json_schema({"format": "date-time"})) == [
         ("LOGICAL_TYPE_CHANGED", "f")
     ]
+    patterns = (json_schema({"patternProperties": {"^a": {"then": {"format": name}}}}) for name in ("date", "time"))
+    assert places(*patterns) == [("LOGICAL_TYPE_CHANGED", "f{}")]
+    assert places(json_schema({"format": "int32"}), json_schema({"format": "int64"})) == []
+    branches = [{"type": "string", "format": "date"}, {"type": "string", "format": "time"}]
+    assert places(json_schema({"anyOf": branches}), json_schema({"anyOf": branches[::-1]})) == []
+    assert places(json_schema({"default": 1}), json_schema({"default": True})) == [("DEFAULT_CHANGED", "f")]
     referring = json_schema({"items": {"$ref": "#/definitions/a"}}, definitions={"a": {"default": 2}})
     assert places(json_schema({"items": {"default": 1}}), referring) == [("DEFAULT_CHANGED", "f[]")]
     assert places(json_schema({"default": 1, "title": "a"}), json_schema({"default": 1.0, "title": "b"})) == []

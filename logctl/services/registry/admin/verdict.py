@@ -67,10 +67,10 @@ def judge(
         return _of_registry_alone(registry, subject, verdict, _in_file(origin, error), normalize, level)
     verdict = verdict._replace(source=source._replace(text=schema.text), warnings=_warnings(origin, schema))
     if latest is None:
-        return verdict
+        return _with_hazards(verdict, registry, loader, subject, schema)
     verdict = verdict._replace(registered=registry.lookup(subject, source, normalize=normalize))
-    if verdict.registered is None:
-        verdict = _with_hazards(verdict, registry, loader, latest, schema)
+    if verdict.registered is None or verdict.registered.version != latest.version:
+        verdict = _with_hazards(verdict, registry, loader, subject, schema)
     if level is not None:
         problems, unchecked = _local_problems(registry, loader, latest, level, schema)
         return verdict._replace(problems=problems, warnings=[*verdict.warnings, *unchecked])
@@ -114,23 +114,21 @@ def _of_registry_alone(
 
 
 def _with_hazards(
-    verdict: SchemaVerdict,
-    registry: SchemaRegistryClient,
-    loader: SchemaLoader,
-    latest: RegisteredVersion,
-    schema: Schema,
+    verdict: SchemaVerdict, registry: SchemaRegistryClient, loader: SchemaLoader, subject: str, schema: Schema
 ) -> SchemaVerdict:
-    """Return the verdict with the hazards against the live versions. A latest version that cannot be compared counts
-    as a hazard, so that --strict does not pass unchecked; other such versions give a warning."""
-    numbers, earlier = registry.versions(latest.subject), {}
+    """Return the verdict with the hazards against the stored versions; records outlive a soft deletion. A latest
+    version that cannot be compared counts as a hazard, so that --strict does not pass unchecked."""
+    latest = verdict.latest.version if verdict.latest else None
+    numbers, earlier = sorted(registry.versions(subject, deleted=True), key=lambda number: number == latest), {}
     for number in numbers[-_MAX_HAZARD_VERSIONS:]:
-        entry = latest if number == latest.version else registry.version(latest.subject, number)
-        if entry is not None:
+        if (
+            entry := verdict.latest if number == latest else registry.version(subject, number, deleted=True)
+        ) is not None:
             with suppress(InvalidSchema, MissingLibrary, MissingReference):
                 earlier[number] = loader.parse(entry.source)
         registry.deadline.renew()
-    unchecked = [] if latest.version in earlier else [_not_compared(latest.version, f"version {latest.version}")]
-    if omitted := [str(number) for number in numbers if number not in earlier and number != latest.version]:
+    unchecked = [] if latest is None or latest in earlier else [_not_compared(latest, f"version {latest}")]
+    if omitted := [str(number) for number in numbers if number not in earlier and number != latest]:
         warning = (
             f"changes that corrupt values were not looked for in {counted(len(omitted), 'version')} "
             f"({listed(omitted, 5)}): logctl compares the latest {_MAX_HAZARD_VERSIONS} versions that it can parse"

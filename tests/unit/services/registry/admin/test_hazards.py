@@ -38,6 +38,14 @@ def test_register_warns_and_refuses_only_when_strict(registry, rescaled):
     logctl("schema", "check", rescaled, "--subject", "orders", "--strict")
 
 
+def test_a_rollback_and_a_soft_deleted_version_are_compared(registry, rescaled, tmp_path):
+    logctl("schema", "register", "orders", rescaled)
+    check = "schema", "check", order_file(tmp_path, net=amount(2)), "--subject", "orders", "--strict", "-o", "json"
+    assert [one["version"] for one in logctl(*check, code=1).json["hazards"]] == [2]
+    registry.call("DELETE", "/subjects/orders")
+    assert [one["version"] for one in logctl(*check, code=1).json["hazards"]] == [2]
+
+
 def test_a_number_of_any_earlier_version_or_file_counts_as_used(registry, tmp_path):
     files = [tmp_path / f"{number}.proto" for number in range(3)]
     for file, body in zip(files, ("string mail = 2;", "", "string phone = 2;"), strict=True):
