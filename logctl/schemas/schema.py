@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import threading
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -82,6 +83,20 @@ class Schema:
         return RequestedSchema(identities[0], identities)
 
     @property
+    def ambiguity(self) -> str:
+        """Why clients misread each other's records under the id of this stored text; empty if they do not."""
+        return ""
+
+    def import_identities(self, normalize: bool) -> dict[str, str]:
+        """Returns by name, for the direct and indirect references, texts that are equal for the forms of a referenced
+        schema that give this schema the same meaning. Empty if the format has no such forms."""
+        return {}
+
+    def for_registry(self) -> Self:
+        """Returns the schema for a registry's compatibility check, which must accept each client's form of it."""
+        return self
+
+    @property
     def resolved_text(self) -> str:
         """A text that is equal for schemas that Confluent's registry finds by each other within a subject, whether
         their types are referenced or written out. Empty if the format has no such text."""
@@ -90,6 +105,15 @@ class Schema:
     def differences(self, writer: Self) -> Sequence[Mismatch]:
         """The reasons why a reader with this schema cannot read all data written with `writer`."""
         raise NotImplementedError
+
+
+def ambiguity_hint(subject: str, version: int) -> str:
+    """Returns the remedy for a version whose schema has an `ambiguity`."""
+    return (
+        f"if records have these types, run `logctl schema delete {shlex.quote(subject)} --version {version}` and "
+        "restart the producers, which must register the schema again; for producers that use the latest version, run "
+        "`logctl schema register`. Records with the old id stay ambiguous"
+    )
 
 
 def all_references(references: Sequence[tuple[str, Any]]) -> Iterator[tuple[str, Any]]:

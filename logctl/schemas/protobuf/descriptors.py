@@ -50,6 +50,26 @@ def nested_in(owner: Any) -> Any:
     return owner.message_type if isinstance(owner, FileDescriptorProto) else owner.nested_type
 
 
+def message_indexes(file: FileDescriptorProto, uncounted: Collection[str] = ()) -> dict[str, tuple[int, ...]]:
+    """Returns the indexes of the messages that a record can have, by full name. The `uncounted` messages are left out
+    with their nested messages."""
+    indexes: dict[str, tuple[int, ...]] = {package_scope(file): ()}
+    for scope, owner in scopes_of(file):
+        counted = [message for message in nested_in(owner) if f"{scope}.{message.name}" not in uncounted]
+        for index, message in enumerate(counted if scope in indexes else ()):
+            if not message.options.map_entry:
+                indexes[f"{scope}.{message.name}"] = (*indexes[scope], index)
+    del indexes[package_scope(file)]
+    return indexes
+
+
+def only_import(file: FileDescriptorProto) -> str:
+    """Returns the name of the import of a file that consists of one public import, or an empty string. For Java, such a
+    schema stands for the imported file."""
+    is_empty = not (file.message_type or file.enum_type or file.service or file.extension)
+    return file.dependency[0] if is_empty and len(file.dependency) == len(file.public_dependency) == 1 else ""
+
+
 def is_entry_shaped(message: DescriptorProto) -> bool:
     """Whether the message has the fields of a map's entry, and no other members."""
     fields = [(field.name, field.number, field.label) for field in message.field]

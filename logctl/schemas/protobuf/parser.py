@@ -12,11 +12,13 @@ message. Confluent, Karapace and later releases write one.
 from __future__ import annotations
 
 import base64
+import copy
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Self
 
+from google.protobuf import text_encoding
 from google.protobuf.descriptor import FileDescriptor
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.message import DecodeError
@@ -27,9 +29,10 @@ from logctl.schemas.protobuf.descriptors import (
     copy_of,
     displaced,
     impliable,
+    message_indexes,
     messages_of,
-    nested_in,
     oneof_index,
+    only_import,
     pool_of,
     scopes_of,
 )
@@ -55,6 +58,7 @@ _OPTIONS = re.compile(r"^ *option .*\n| \[.*", re.MULTILINE)
 
 class ProtobufSchema(Schema):
     schema_type = "PROTOBUF"
+    _groups_as_messages = False
 
     def __init__(self, text: str, references: tuple[tuple[str, Self], ...]) -> None:
         self.references = references
@@ -94,21 +98,54 @@ class ProtobufSchema(Schema):
 
     def as_request(self, normalize: bool, client_normalizes: bool) -> RequestedSchema:
         possible = impliable(self.file)
-        declares_entries = not self._is_descriptor and bool(possible - self._linked.implied)
-        if client_normalizes and declares_entries:
+        declared = set() if self._is_descriptor else possible - self._linked.implied
+        if client_normalizes and (entries := declared - _groups(self.file)):
             # With normalize.schemas, Java's serializer does not count the entry types that its text declares.
-            identities = type(self)(self._print(possible), self.references).identities(normalize)
+            identities = type(self)(self._print(entries | self._linked.implied), self.references).identities(normalize)
             return RequestedSchema(identities[0], identities)
         text = self._normalized_text if normalize else self.text
         # The clients of f93c5efa, which stored this text, sent no text that declares entry types.
-        earlier = [] if declares_entries else [self._print(possible, normalize, gap=False)]
+        earlier = [] if declared else [self._print(possible, normalize, gap=False)]
         if self._counts_implied:
             text = self._print(_implied_by_descriptor(self.file), normalize)
         return RequestedSchema(text, [text, *earlier, self._shape(normalize)])
 
+    def import_identities(self, normalize: bool) -> dict[str, str]:
+        identities = {
+            name: schema._unindexed(normalize) for name, schema in references_by_name(self.references).items()
+        }
+        if self._indexed is not self:
+            identities[only_import(self.file)] = self._indexed.identities(normalize)[-1]
+        return identities
+
+    def for_registry(self) -> Self:
+        """Java's serializer sends a group as a field of a nested message type."""
+        schema = copy.copy(self)
+        schema._groups_as_messages = True
+        return schema
+
+    @cached_property
+    def java_messages(self) -> dict[tuple[int, ...], str]:
+        """For a text of f93c5efa, the full names of the messages that Java gives other indexes, by Java's indexes."""
+        schema = self._indexed
+        if not schema._counts_implied:
+            return {}
+        own, of_java = message_indexes(schema.file), message_indexes(schema.file, schema._linked.implied)
+        return {indexes: name[1:] for name, indexes in of_java.items() if indexes != own[name]}
+
+    @property
+    def ambiguity(self) -> str:
+        if not self.java_messages:
+            return ""
+        names = shortened(", ".join(self.java_messages.values()), 200)
+        return (
+            "an earlier release of logctl stored this schema in a form in which Java's clients and other clients "
+            f"misread each other's records of these message types: {names}"
+        )
+
     @cached_property
     def warnings(self) -> list[str]:  # type: ignore[override]
-        warnings = [*self._linked.warnings, *self._loadable[1]]
+        warnings = [*self._linked.warnings, *self._loadable[1], *_misread_defaults(self.file)]
         try:
             self.descriptor  # noqa: B018
         except InvalidSchema as error:
@@ -139,7 +176,13 @@ class ProtobufSchema(Schema):
         return descriptor
 
     def differences(self, writer: Self) -> Sequence[Mismatch]:
-        return file_differences(self.files, writer.files)
+        return file_differences(self.files, writer.files, self._groups_as_messages)
+
+    @property
+    def _indexed(self) -> Self:
+        """The schema whose messages the indexes count."""
+        schema: Self = dict(self.references).get(only_import(self.file), self)
+        return schema
 
     @property
     def _indexed_file(self) -> FileDescriptorProto:
@@ -147,10 +190,18 @@ class ProtobufSchema(Schema):
 
     @cached_property
     def _loadable(self) -> tuple[list[FileDescriptorProto], list[str]]:
-        return loadable([*self.files[:-1], self._indexed_file])
+        files = [*self.files[:-1], self._indexed_file]
+        if (imported := self._indexed) is not self and not imported._counts_implied:
+            name, implied = only_import(self.file), imported._linked.implied
+            files = [in_index_order(file, implied) if file.name == name else file for file in files]
+        return loadable(files)
 
     def _shape(self, normalize: bool) -> str:
-        """Returns a text that is equal for the forms of a schema in which each message has the same index.
+        """Returns a text that is equal for the forms of a schema in which each message has the same index."""
+        return f"{self._unindexed(normalize)}{sorted(message_indexes(self._indexed_file).items())}"
+
+    def _unindexed(self, normalize: bool) -> str:
+        """Returns a text that is equal for all forms of a schema.
 
         Confluent's programs write oneofs after the other fields, public imports after the other imports, and no empty
         body of a method.
@@ -168,11 +219,7 @@ class ProtobufSchema(Schema):
         imports.sort(key=public.__contains__)
         file.dependency[:] = imports
         file.public_dependency[:] = [index for index, name in enumerate(imports) if name in public]
-        indexes = [
-            [index for index, message in enumerate(nested_in(owner)) if not message.options.map_entry]
-            for _, owner in sorted(scopes_of(self._indexed_file), key=lambda scope: scope[0])
-        ]
-        return f"{self._print(possible, normalize, file=file)}{list(filter(None, indexes))}"
+        return self._print(possible, normalize, file=file)
 
     def _print(
         self,
@@ -211,11 +258,33 @@ def _referenced_files(references: Sequence[tuple[str, ProtobufSchema]]) -> dict[
     return files
 
 
+def _groups(file: FileDescriptorProto) -> set[str]:
+    """Returns the full names of the messages that a group can stand for."""
+    messages = dict(messages_of(file))
+    return {name for name in impliable(file) if not messages[name].options.map_entry}
+
+
 def _implied_by_descriptor(file: FileDescriptorProto) -> set[str]:
     """Returns the types that the text of a descriptor does not declare: the groups, unless that changes an index."""
-    messages = dict(messages_of(file))
-    groups = {name for name in impliable(file) if not messages[name].options.map_entry}
-    return set() if displaced(file, groups) else groups
+    groups = _groups(file)
+    return groups if message_indexes(in_index_order(file, groups)) == message_indexes(file) else set()
+
+
+def _misread_defaults(file: FileDescriptorProto) -> Iterator[str]:
+    """Yields a warning for each default that Java misreads. Its parser takes an escaped byte for a character, and
+    unescapes bytes twice."""
+    for scope, owner in scopes_of(file):
+        for field in (*getattr(owner, "field", ()), *owner.extension):
+            value, effect = field.default_value, ""
+            if field.type == field.TYPE_BYTES:
+                data = text_encoding.CUnescape(value)
+                effect = "" if data.isascii() else "misread its bytes above 127"
+                effect = "misread its backslash, or fail to load the schema" if b"\\" in data else effect
+            elif any(not (char.isascii() or char.isprintable()) for char in value):
+                effect = "misread its unprintable non-ASCII characters"
+            if effect:
+                name = shortened(f"{scope}.{field.name}"[1:])
+                yield f"the field {name} has a default with escapes: Java's clients {effect}"
 
 
 def _descriptor_text(text: str, references: Mapping[str, FileDescriptorProto]) -> str:

@@ -24,9 +24,12 @@ _ENCODINGS = {
 _NESTING = ("message", "group")
 
 
-def file_differences(reader: Sequence[FileDescriptorProto], writer: Sequence[FileDescriptorProto]) -> list[Mismatch]:
-    """Each side is a schema's imports followed by its own file."""
-    return list(islice(_Comparison(_Side(reader), _Side(writer)).run(), MAX_DIFFERENCES))
+def file_differences(
+    reader: Sequence[FileDescriptorProto], writer: Sequence[FileDescriptorProto], groups_as_messages: bool
+) -> list[Mismatch]:
+    """Each side is a schema's imports followed by its own file. `groups_as_messages`: a group equals a message field
+    of proto2 that has its name and its type."""
+    return list(islice(_Comparison(_Side(reader), _Side(writer), groups_as_messages).run(), MAX_DIFFERENCES))
 
 
 class _Side:
@@ -35,6 +38,7 @@ class _Side:
         self.scope = package_scope(files[-1])
         self.own = dict(messages_of(files[-1]))
         self.messages = {name: message for file in files for name, message in messages_of(file)}
+        self.in_proto2 = {name for file in files if file.syntax != "proto3" for name, _ in messages_of(file)}
         self.name_in_file = {
             name: name.removeprefix(package_scope(file)) for file in files for name, _ in messages_of(file)
         }
@@ -64,7 +68,8 @@ class _Side:
 
 
 class _Comparison:
-    def __init__(self, reader: _Side, writer: _Side) -> None:
+    def __init__(self, reader: _Side, writer: _Side, groups_as_messages: bool) -> None:
+        self.groups_as_messages = groups_as_messages
         self.reader = reader
         self.writer = writer
         self.seen: set[tuple[str, str]] = set()
@@ -119,12 +124,17 @@ class _Comparison:
                 return "FIELD_SCALAR_KIND_CHANGED"
             return "FIELD_NUMERIC_LABEL_CHANGED" if label_changed and encoding != "bytes" else ""
         has_map = self.reader.is_map(read) or self.writer.is_map(written)
-        if read_type != written_type or (has_map and label_changed):
+        is_same_kind = read_type == written_type or (not has_map and self._is_same_group(read, written))
+        if not is_same_kind or (has_map and label_changed):
             return "FIELD_KIND_CHANGED"
         if not has_map and self.reader.name_in_file[read.type_name] != self.writer.name_in_file[written.type_name]:
             return "FIELD_NAMED_TYPE_CHANGED"
         self._add(read.type_name, written.type_name, path if has_map else self.writer.local_name(written.type_name))
         return ""
+
+    def _is_same_group(self, read: _Field, written: _Field) -> bool:
+        in_proto2 = read.type_name in self.reader.in_proto2 and written.type_name in self.writer.in_proto2
+        return self.groups_as_messages and in_proto2 and read.name == written.name
 
     def _oneofs(self, read_message: str, written_message: str, path: str) -> Iterator[Mismatch]:
         read, written = self.reader.fields(read_message), self.writer.fields(written_message)

@@ -159,6 +159,23 @@ def test_what_other_tools_refuse_or_misread_is_warned_of(body, named):
     assert proto("message M { message N {} map<string, string> a = 1; }").warnings == []
 
 
+@pytest.mark.parametrize(
+    ("kind", "literal", "is_misread"),
+    [
+        ("bytes", r"\377\0", True),
+        ("bytes", "é", True),
+        ("bytes", r"a\\", True),
+        ("bytes", r"\\n", True),
+        ("string", "\u00a0", True),
+        ("bytes", r"\x01\n\"'\177", False),
+        ("string", r"é\\302\001", False),
+    ],
+)
+def test_a_default_that_java_misreads_is_warned_of(kind, literal, is_misread):
+    schema = parse("PROTOBUF", f'message M {{ optional {kind} a = 1 [default = "{literal}"]; }}')
+    assert ["M.a" in warning for warning in schema.warnings] == [True] * is_misread
+
+
 def test_enums_of_two_files_that_share_a_value_name_keep_their_names_in_records():
     colour = ("colour.proto", proto("enum Other { UNKNOWN = 0; } enum Colour { UNKNOWN = 0; RED = 1; }"))
     schema = proto("enum Size { UNKNOWN = 0; RED = 2; } message M { Colour colour = 1; Size size = 2; }", colour)
@@ -170,6 +187,9 @@ def test_enums_of_two_files_that_share_a_value_name_keep_their_names_in_records(
 def test_a_schema_of_one_public_import_has_the_messages_of_that_file():
     schema = proto('import public "m.proto";', ("m.proto", proto("package p; message A {} message B {}")))
     assert ProtobufCodec(schema.descriptor).decode(b"\2\2").message == "p.B"
+    imported = proto("package p; message A { map<bool, bool> m = 1; message B {} }")
+    schema = proto('import public "m.proto";', ("m.proto", imported))
+    assert ProtobufCodec(schema.descriptor).encode({}, "B") == b"\4\0\0"
 
 
 def test_a_reference_is_read_with_the_version_of_its_import_that_the_schema_names():

@@ -167,6 +167,8 @@ def subject_check_view(
         session.front_end.warn(f"subject {subject} has no versions, so {name} would be its first version")
     elif verdict.registered is not None:
         session.front_end.note(f"subject {subject} already has this schema as version {verdict.registered.version}")
+        if verdict.ambiguity:
+            session.front_end.warn(verdict.ambiguity)
     return _check_view(session, name, f"subject {subject}", verdict, is_strict)
 
 

@@ -89,7 +89,8 @@ class RegisterSchema(NamedTuple):
         if registered and registered[0] in state["stored"] and state["versions"][str(registered[0])] == LIVE:
             older = f"; the latest version is {latest}" if registered[0] != latest else ""
             notes = (f"{_has_schema(self.subject, *registered)}{older}",)
-            return Plan(title, notes=notes, warnings=notes if older and self.is_declared else ())
+            ambiguity = (verdict["ambiguity"],) if verdict["ambiguity"] else ()
+            return Plan(title, notes=notes, warnings=(notes if older and self.is_declared else ()) + ambiguity)
         refuse_mode(snapshot, self.subject, (*READ_ONLY_MODES, IMPORT))
         if problems := verdict["problems"]:
             raise OperationFailed(
@@ -162,7 +163,7 @@ def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
         verdict = judge(registry, subject, source, origin, level=level, normalize=normalize)
         source, latest = verdict.source, verdict.latest
         state["registered"] = verdict.registered and [verdict.registered.version, verdict.registered.id]
-        state |= {"level": verdict.level, "warnings": list(verdict.warnings)}
+        state |= {"level": verdict.level, "warnings": list(verdict.warnings), "ambiguity": verdict.ambiguity}
         state["problems"] = [problem.message for problem in verdict.problems]
         state["hazards"] = [hazard.message for hazard in verdict.hazards]
     if latest is None:

@@ -14,10 +14,11 @@ from logctl.admin.wording import counted, listed
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities
-from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
+from logctl.schemas.formats import PROTOBUF, InvalidSchema, MissingLibrary, Schema, parse
 from logctl.schemas.hazards import SchemaHazard, hazards
 from logctl.schemas.registry_client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
 from logctl.schemas.registry_loader import MissingReference, SchemaLoader, missing_reference
+from logctl.schemas.schema import ambiguity_hint
 from logctl.services.registry.admin.schema_files import format_of, read_schema
 
 _MAX_HAZARD_VERSIONS: Final = 200
@@ -25,7 +26,8 @@ _MAX_HAZARD_VERSIONS: Final = 200
 
 class SchemaVerdict(NamedTuple):
     """`source`: with numbered references, and in canonical spelling if it could be parsed here. `registered`: the
-    version that has this schema already. A problem that only the registry reports has the version 0."""
+    version that has this schema already. A problem that only the registry reports has the version 0. `ambiguity`:
+    a warning about the registered version."""
 
     source: SchemaSource
     level: str
@@ -34,6 +36,7 @@ class SchemaVerdict(NamedTuple):
     registered: RegisteredVersion | None = None
     warnings: Sequence[str] = ()
     hazards: Sequence[SchemaHazard] = ()
+    ambiguity: str = ""
 
 
 def with_numbered_references(registry: SchemaRegistryClient, source: SchemaSource) -> SchemaSource:
@@ -68,7 +71,8 @@ def judge(
     verdict = verdict._replace(source=source._replace(text=schema.text), warnings=_warnings(origin, schema))
     if latest is None:
         return _with_hazards(verdict, registry, loader, subject, schema)
-    verdict = verdict._replace(registered=registry.lookup(subject, source, normalize=normalize))
+    registered = registry.lookup(subject, source, normalize=normalize)
+    verdict = verdict._replace(registered=registered, ambiguity=_ambiguity(loader, registered))
     if verdict.registered is None or verdict.registered.version != latest.version:
         verdict = _with_hazards(verdict, registry, loader, subject, schema)
     if level is not None:
@@ -84,6 +88,15 @@ def judge(
         return verdict._replace(problems=problems or _as_problems(objections))
     lead = "the registry accepts the schema, but logctl's own compatibility check finds a problem"
     return verdict._replace(warnings=[*verdict.warnings, *(f"{lead}: {problem.message}" for problem in problems)])
+
+
+def _ambiguity(loader: SchemaLoader, entry: RegisteredVersion | None) -> str:
+    """Returns a warning if clients misread each other's records under the id of this version."""
+    with suppress(InvalidSchema, MissingReference):
+        if entry and entry.source.schema_type == PROTOBUF and (ambiguity := loader.parse(entry.source).ambiguity):
+            hint = ambiguity_hint(entry.subject, entry.version)
+            return f"version {entry.version} of subject {entry.subject}: {ambiguity}; {hint}"
+    return ""
 
 
 def _of_registry_alone(

@@ -76,7 +76,7 @@ def missing_reference(reference: Reference) -> RegistryError:
 class TextSummary(NamedTuple):
     """Digests of a schema's identities without and with normalizing, and of its JSON value, or else of its text. A text
     that cannot be parsed has an `error`, and only the last digest. `fault`: what a new schema may not have.
-    `resolved`: the digest of its `resolved_text`, if it has that text."""
+    `resolved`: the digest of its `resolved_text`, if it has that text. `ambiguity`: as in the Schema."""
 
     canonical: tuple[bytes, ...]
     normalized: tuple[bytes, ...]
@@ -86,6 +86,7 @@ class TextSummary(NamedTuple):
     error: str = ""
     fault: str = ""
     resolved: bytes = b""
+    ambiguity: str = ""
 
     def equals(self, other: TextSummary, normalize: bool) -> bool:
         if self.error or other.error:
@@ -125,7 +126,7 @@ def summary(source: UnparsedSchema) -> TextSummary:
     fault = next(iter(schema.faults.values()), "")
     canonical, normalized = (tuple(map(_digest, schema.identities(normalize))) for normalize in (False, True))
     resolved = _digest(resolved_text) if (resolved_text := schema.resolved_text) else b""
-    return TextSummary(canonical, normalized, _digest(text), ordered, "", fault, resolved)
+    return TextSummary(canonical, normalized, _digest(text), ordered, "", fault, resolved, schema.ambiguity)
 
 
 def summaries(sources: Sequence[UnparsedSchema]) -> list[TextSummary]:
@@ -144,6 +145,15 @@ def stored_text(source: UnparsedSchema, normalize: bool, client_normalizes: bool
     ]
 
 
+def have_same_imports(source: UnparsedSchema, others: Sequence[UnparsedSchema], normalize: bool) -> list[bool]:
+    """Returns for each of the `others` whether it refers to other forms of the schemas that `source` refers to."""
+    imports = _valid(source).import_identities(normalize)
+    return [
+        other.references != source.references and _valid(other).import_identities(normalize) == imports
+        for other in others
+    ]
+
+
 def require_valid(new: UnparsedSchema, earlier: Sequence[UnparsedSchema]) -> None:
     """Raises RegistryError for a fault that none of the subject's `earlier` versions has."""
     parsed = (schema for schema in map(_parsed_or_error, earlier) if not isinstance(schema, str))
@@ -155,10 +165,10 @@ def require_valid(new: UnparsedSchema, earlier: Sequence[UnparsedSchema]) -> Non
 
 def compare(level: str, new: UnparsedSchema, earlier: Sequence[tuple[int, UnparsedSchema]]) -> CompatibilityVerdict:
     """An earlier version that cannot be parsed is left out, unless it has another type."""
-    schema, old, problems, unchecked = _valid(new), [], [], []
+    schema, old, problems, unchecked = _valid(new).for_registry(), [], [], []
     for number, source in earlier:
         if not isinstance(parsed := _parsed_or_error(source), str):
-            old.append((number, parsed))
+            old.append((number, parsed.for_registry()))
         elif source.schema_type != new.schema_type:
             types = f"{new.schema_type} in the new schema and {source.schema_type} in schema version {number}"
             problems.append(f"SCHEMA_TYPE_CHANGED: the schema type is {types}")

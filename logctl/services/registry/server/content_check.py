@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
+from logctl.schemas.schema import ambiguity_hint
 from logctl.services.registry.model.decisions import MODES, UNSUPPORTED_CONFIG
 from logctl.services.registry.model.errors import RegistryError
 from logctl.services.registry.model.records import Content, Version
@@ -27,8 +28,7 @@ def content_problems(state: RegistryState, report: Callable[[str], None]) -> Ite
     """Yields the problems of settings, versions and ids. Parses each distinct schema once."""
     yield from _of_settings(state)
     for number, (content, versions) in enumerate(state.by_content.items(), 1):
-        if problem := _of_schema(state, content):
-            yield from (problem._replace(name=_name(version)) for version in versions)
+        yield from _of_schema(state, content, versions)
         report(f"{number:,} of {len(state.by_content):,} schemas parsed")
     for schema_id, versions in state.by_id.items():
         served = versions[-1]
@@ -54,19 +54,24 @@ def _of_settings(state: RegistryState) -> Iterator[TopicProblem]:
             yield TopicProblem(subject or "(global)", ERROR, "unsupported-setting", message, hint)
 
 
-def _of_schema(state: RegistryState, content: Content) -> TopicProblem | None:
+def _of_schema(state: RegistryState, content: Content, versions: list[Version]) -> Iterator[TopicProblem]:
+    names = [_name(version) for version in versions]
     effect = "the schema would be served as text, but no new version would be compared with it"
     try:
         source = checks.Resolver(state).source(content)
     except RegistryError as error:
-        return TopicProblem("", ERROR, "missing-reference", error.message, effect)
+        yield from (TopicProblem(name, ERROR, "missing-reference", error.message, effect) for name in names)
+        return
     summary = checks.summary(source)
     if summary.error:
-        return TopicProblem("", ERROR, "unparsable", summary.error, effect)
+        yield from (TopicProblem(name, ERROR, "unparsable", summary.error, effect) for name in names)
     if summary.fault:
         hint = "the schema would be served and compared, and only this subject's new versions may keep the fault"
-        return TopicProblem("", WARNING, "invalid-as-new", summary.fault, hint)
-    return None
+        yield from (TopicProblem(name, WARNING, "invalid-as-new", summary.fault, hint) for name in names)
+    for version in versions:
+        if summary.ambiguity and not version.deleted:
+            hint = ambiguity_hint(version.subject, version.version)
+            yield TopicProblem(_name(version), WARNING, "ambiguous-index", summary.ambiguity, hint)
 
 
 def _is_same(state: RegistryState, first: Content, second: Content) -> bool:

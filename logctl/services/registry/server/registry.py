@@ -150,6 +150,16 @@ class Registry:
         if forms[0].resolved and equal.isdisjoint(searched):  # second, so that a client keeps the id of its own text
             candidates = set(searched).intersection(similar) if references else searched
             equal |= await self._resolving_to(forms[0].resolved, candidates)
+        if content.schema_type == PROTOBUF and references and equal.isdisjoint(searched) and not is_import:
+            subjects = [reference[:2] for reference in references]
+            candidates = {
+                other
+                for other in searched
+                if other.references != references
+                and [reference[:2] for reference in _ordered(other.references, normalize)] == subjects
+            }
+            importing = await self._with_same_imports(source, forms, candidates, normalize)
+            equal |= self._equal(request.subject, forms, importing, normalize)
         if forms[0].error and not (equal or is_import):
             raise checks.invalid_schema(forms[0].error)
         is_descriptor = content.schema_type == PROTOBUF and content.text.split() == [content.text.strip()]
@@ -161,6 +171,22 @@ class Registry:
         referenced types written out."""
         known = await self._forms_of([content for content in contents if content.schema_type == AVRO])
         return {content for content in contents if content in known and known[content].resolved == digest}
+
+    async def _with_same_imports(
+        self, source: UnparsedSchema, forms: Sequence[TextSummary], contents: Collection[Content], normalize: bool
+    ) -> dict[Content, TextSummary]:
+        """Returns the contents that have one of the `forms`, and import other forms of the same files. A serializer
+        looks up its imports first, and finds a newer version once another client has registered a closer form."""
+        known = await self._forms_of(list(contents))
+        sources = self._sources(
+            content
+            for content in contents
+            if content in known and any(not form.error and known[content].equals(form, normalize) for form in forms)
+        )
+        if not sources:
+            return {}
+        verdicts = await self._workers.run(checks.have_same_imports, source, list(sources.values()), normalize)
+        return {content: known[content] for content, is_same in zip(sources, verdicts, strict=True) if is_same}
 
     def _equal(
         self, subject: str, forms: Sequence[TextSummary], stored: Mapping[Content, TextSummary], normalize: bool

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.message_factory import GetMessageClass
 from support.clusters.registry import running_registry
+from support.clusters.subjects import logctl
 
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.codecs.schema_files import codecs_of_file
@@ -28,6 +30,11 @@ ENTRY_FIRST = OUTER.format(f"repeated .shop.Outer.LabelsEntry labels = 1; {ENTRY
 ENTRY_LAST = OUTER.format(f"repeated .shop.Outer.LabelsEntry labels = 1; {MESSAGES} {ENTRY}")
 DESCRIPTOR = RELEASED[0]["descriptor"]
 """What protoc makes of TEXT."""
+PROTO2 = 'syntax = "proto2"; package shop; {}'
+GROUP = PROTO2.format("message Outer { optional group G = 1 { optional int32 n = 1; } message Created {} }")
+GROUP_OF_JAVA = PROTO2.format(
+    "message Outer { optional .shop.Outer.G g = 1; message G { optional int32 n = 1; } message Created {} }"
+)
 
 
 @pytest.fixture(scope="module")
@@ -55,6 +62,16 @@ def post(registry, path, text, normalize=False, **fields):
 
 def codec_of(registry, schema_id):
     return ProtobufCodec(parse("PROTOBUF", registry.get(f"/schemas/ids/{schema_id}")["schema"]).descriptor)
+
+
+def descriptor_of(text):
+    return base64.b64encode(parse("PROTOBUF", text).source_descriptor.serialized_pb).decode()
+
+
+def store_as_f93c5efa(registry, subject, schema_id):
+    registry.call("PUT", f"/mode/{subject}", {"mode": "IMPORT"})
+    assert post(registry, f"{subject}/versions", RELEASED[0]["stored"], id=schema_id, version=1) == schema_id
+    registry.call("DELETE", f"/mode/{subject}")
 
 
 def indexes_of_created(registry, schema_id):
@@ -95,6 +112,76 @@ def test_another_form_is_found_only_if_it_has_the_same_indexes(registry, subject
     assert post(registry, subject, DESCRIPTOR, normalize=True) is None
     descriptor_id = post(registry, f"{subject}/versions", DESCRIPTOR)
     assert [post(registry, subject, sent) for sent in (TEXT, ENTRY_FIRST)] == [text_id, descriptor_id]
+
+
+@pytest.mark.parametrize("normalize", [False, True])
+@pytest.mark.parametrize(
+    ("text", "message", "of_text", "of_descriptor"),
+    [
+        (GROUP, "Created", b"\4\0\0", b"\4\0\2"),
+        (
+            PROTO2.format(
+                "message M { extensions 1; } extend M { optional group G = 1 {} } message Created {} message Last {}"
+            ),
+            "Created",
+            b"\2\2",
+            b"\2\4",
+        ),
+        (PROTO2.format("message M { optional group G = 1 {} map<bool, bool> m = 2; }"), "G", b"\4\0\0", b"\4\0\0"),
+    ],
+    ids=["field", "extension", "before a map"],
+)
+def test_a_descriptor_counts_its_groups(registry, subject, normalize, text, message, of_text, of_descriptor):
+    ids = [post(registry, f"{subject}/versions", sent, normalize) for sent in (text, descriptor_of(text))]
+    assert [codec_of(registry, schema_id).encode({}, message) for schema_id in ids] == [of_text, of_descriptor]
+
+
+@pytest.mark.parametrize("forms", list(permutations([GROUP, GROUP_OF_JAVA, descriptor_of(GROUP)])), ids=range(6))
+def test_the_forms_of_a_group_may_follow_each_other(registry, subject, forms):
+    registry.call("PUT", f"/config/{subject}", {"compatibility": "FULL_TRANSITIVE"})
+    assert all(post(registry, f"{subject}/versions", sent) for sent in forms)
+
+
+def test_a_group_that_becomes_a_message_is_still_compared(registry, subject, tmp_path):
+    post(registry, f"{subject}/versions", GROUP)
+    for old, new in (("int32", "string"), ("proto2", "proto3"), ("G g", "G other")):
+        assert post(registry, f"{subject}/versions", GROUP_OF_JAVA.replace(old, new)) is None
+    (path := tmp_path / "outer.proto").write_text(GROUP_OF_JAVA)
+    check = "schema", "check", path, "--subject", subject, "--registry", registry.url
+    assert "Outer.g" in logctl(*check).err
+    logctl(*check, "--level", "BACKWARD", code=1)
+
+
+def test_a_schema_is_found_with_another_form_of_its_import(registry, subject):
+    imported, text = f"{subject}.proto", 'syntax = "proto3"; import "o.proto"; message M { shop.Outer o = 1; }'
+    only_import = 'syntax = "proto3"; import public "o.proto";'
+
+    def sent(path, text, version):
+        return post(registry, path, text, references=[{"name": "o.proto", "subject": imported, "version": version}])
+
+    store_as_f93c5efa(registry, imported, 1000)
+    schema_id = sent(f"{subject}/versions", text, 1)
+    assert sent("only-import/versions", only_import, 1)
+    for form in (ENTRY_FIRST, ENTRY_LAST, TEXT.replace("who = 1;", "who = 1; bool more = 2;")):
+        post(registry, f"{imported}/versions", form)
+    assert [sent(subject, text, version) for version in (2, 3, 4)] == [schema_id, schema_id, None]
+    assert sent(f"{subject}/versions", text, 2) == schema_id
+    assert sent(subject, text.replace("o = 1", "o = 2"), 2) is None
+    assert sent("only-import", only_import, 3) is None
+    registry.call("DELETE", f"/subjects/{subject}")
+    assert sent(f"{subject}/versions", text, 2) not in (None, schema_id)
+
+
+def test_register_and_check_warn_of_an_id_with_ambiguous_indexes(registry, subject, tmp_path):
+    store_as_f93c5efa(registry, subject, 2000)
+    (path := tmp_path / "outer.proto").write_text(TEXT)
+    register = "schema", "register", subject, path, "--registry", registry.url
+    for command in (register, ("schema", "check", path, "--subject", subject, "--registry", registry.url)):
+        assert f"logctl schema delete {subject} --version 1" in logctl(*command).err
+    logctl("schema", "delete", subject, "--version", "1", "-y", "--registry", registry.url)
+    logctl(*register)
+    assert "warning" not in logctl(*register).err
+    assert indexes_of_created(registry, post(registry, subject, TEXT)) == b"\4\0\0"
 
 
 def test_the_text_of_java_finds_a_file_with_a_map_and_a_oneof_before_other_fields(registry, subject):
