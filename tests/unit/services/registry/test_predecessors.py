@@ -66,6 +66,16 @@ def test_a_recorded_topic_is_served_and_clients_find_their_ids(program: str, pro
     assert ["compatibilityGroup" in warning for warning in taken.warnings] == [True] * (program == "confluent")
 
 
+def test_the_live_versions_with_ambiguous_indexes_are_listed() -> None:
+    text = 'syntax = "proto3";\n\nmessage M {\n  map<bool, bool> m = 1;\n%s  message N {}\n}\n'
+    versions = [("old", 1, text % "", False), ("deleted", 1, text % "", True), ("new", 2, text % "\n", False)]
+    taken = TakenOver(stored(*fields, schemaType="PROTOBUF", deleted=deleted) for *fields, deleted in versions)
+    [problem] = content_problems(taken.state, lambda line: None)
+    assert (problem.name, problem.severity, problem.kind) == ("old:1", "warning", "ambiguous-index")
+    assert "M.N" in problem.message
+    assert "logctl schema delete old --version 1" in problem.hint
+
+
 def test_a_new_version_may_keep_a_fault_but_add_none() -> None:
     taken = TakenOver([stored("s", 1, DASHED % "")])
     assert taken.register("s", DASHED % ',{"name":"c","type":"int","default":0}') == 2
