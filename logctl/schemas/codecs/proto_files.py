@@ -38,7 +38,7 @@ class FileMessages:
         self._advice = "" if name or has_indexes or len(file.message_types_by_name) == 1 else f"; {_CHOICE}"
 
     def decode(self, payload: bytes) -> DecodedData:
-        self._selected(payload)
+        self.indexed_class(payload)
         try:
             return self._codec.decode(payload)
         except ValueError as error:
@@ -46,7 +46,7 @@ class FileMessages:
 
     def readable(self, payload: bytes) -> Any:
         """Fields that the file lacks are left out, unless they show that the data is another message."""
-        message_class, position = self._selected(payload)
+        message_class, position = self.indexed_class(payload)
         document, message = self._codec.readable(payload), message_class()
         message.MergeFromString(payload[position:])
         unknown: Any = UnknownFieldSet(message)
@@ -60,7 +60,7 @@ class FileMessages:
     def encode(self, document: Any, message: str = "") -> bytes:
         return self._codec.encode(document, self._chosen or message)
 
-    def _selected(self, payload: bytes) -> tuple[Any, int]:
+    def indexed_class(self, payload: bytes) -> tuple[Any, int]:
         """Return the class of the payload's message, and the position of that message."""
         if not self._has_indexes:
             return self._class, 0

@@ -42,7 +42,7 @@ class ProtobufDocuments:
             message_class, position = self._first, 1
         else:
             message_class, position = self._codec.indexed_class(payload)
-            self._first = message_class if payload[0] == 0 else self._first
+            self._first = message_class if position and payload[0] == 0 else self._first
         try:
             message = message_class.FromString(payload[position:])
             document, size = self._document(message), message.ByteSize()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.text import decoded, read_bytes
@@ -17,11 +17,13 @@ _AVRO_START = re.compile(rb'(?:\xef\xbb\xbf)?\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)
 
 
 class FileCodecs(NamedTuple):
-    """`plain` is for data without a prefix, `after_id` for the bytes that follow a schema id."""
+    """`plain` is for data without a prefix, `after_id` for the bytes that follow a schema id. `schema`: as parsed,
+    for Avro."""
 
     schema_type: str
     plain: Codec
     after_id: Codec
+    schema: Any = None
 
 
 def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
@@ -35,8 +37,9 @@ def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
             return _protobuf(path, data, message, proto_path)
         if message:
             raise ValueError(f"the message name {message} applies only to Protobuf schemas")
-        texts = [parse(AVRO, decoded(data, path), existing=True).text]
-        return FileCodecs(AVRO, AvroCodec(texts, has_id=False, is_strict=True), AvroCodec(texts, is_strict=True))
+        schema = parse(AVRO, decoded(data, path), existing=True)
+        plain, after_id = (AvroCodec([schema.text], has_id=has_id, is_strict=True) for has_id in (False, True))
+        return FileCodecs(AVRO, plain, after_id, schema)
     except (ValueError, UsageError, RecursionError) as error:
         raise UsageError(f"the schema {path} cannot be used: {error}") from None
 

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping
 from contextlib import closing
 from functools import cached_property
 from typing import Final, NamedTuple
 
 import numpy as np
 
+from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
+from logctl.admin.records.record_fields import KEY, VALUE
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
@@ -21,7 +23,8 @@ from logctl.client.routing import refusal
 from logctl.client.time_search import resolve
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.masking import chunk_masker
+from logctl.services.sql.admin.file_schemas import FileSchemas
+from logctl.services.sql.admin.masking import chunk_masker, masking_rules
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.schemas import MaskedSchemas, SqlSchemas
 from logctl.wire import errors
@@ -35,18 +38,23 @@ _FIRST_FETCH_BYTES: Final = 64 << 10
 _FETCH_BYTES: Final = 16 << 20
 """DuckDB plans a query for each chunk, which takes as long as converting a MiB."""
 _POLL_S: Final = 0.2
+_SAMPLED_PARTITIONS: Final = 3
+_SAMPLED_RECORDS: Final = 50
+"""At each end of a partition."""
 _KEPT_BLOCK_BYTES: Final = 31 << 20
 
 
 class RecordParts(NamedTuple):
     """The parts of records that are copied out of the batches. `json_only`: values are only parsed, never shown.
-    `with_ids`: the schema ids of headers are put in front of keys and values."""
+    `with_ids`: the schema ids of headers are put in front of keys and values. `file_parts`: the parts that get
+    the ids of a local schema file."""
 
     keys: bool = True
     values: bool = True
     headers: bool = False
     json_only: bool = False
     with_ids: bool = True
+    file_parts: tuple[str, ...] = ()
 
 
 class MaskedChunk(NamedTuple):
@@ -58,8 +66,15 @@ class MaskedChunk(NamedTuple):
     schemas: MaskedSchemas | None = None
 
 
+def sample_spans(spans: TopicSpans) -> tuple[TopicSpans, TopicSpans]:
+    """Return the oldest and the newest offsets of a few partitions."""
+    chosen = list(spans.items())[:: len(spans) // (_SAMPLED_PARTITIONS + 1) + 1][:_SAMPLED_PARTITIONS]
+    oldest = {place: Range(first, min(end, first + _SAMPLED_RECORDS)) for place, (first, end) in chosen}
+    return oldest, {place: Range(max(oldest[place].end, end - _SAMPLED_RECORDS), end) for place, (_, end) in chosen}
+
+
 class AdhocReads:
-    """Raises UsageError for masking rules that cannot be used."""
+    """Raises UsageError for masking rules and schema files that cannot be used."""
 
     def __init__(self, session: Session, options: SqlOptions) -> None:
         self.options = options
@@ -68,7 +83,12 @@ class AdhocReads:
         self.offsets_read = 0
         self.offsets_total = 0
         self._session = session
-        self._masked = chunk_masker(session, options, lambda: self.schemas)
+        self._files = FileSchemas(
+            record_settings(session.target, session.connection_settings),
+            lambda: self.schemas if self.has_registry else None,
+            masks_keys=any(rule.startswith(f"{KEY}:") for rule in masking_rules(session, options)),
+        )
+        self._masked = chunk_masker(session, options, lambda: self.schemas, self._files.codecs)
         self._secret = os.urandom(16)
         self._held: dict[str, dict[TopicPartition, Range]] = {}
         self._high_watermarks: dict[TopicPartition, int] = {}
@@ -81,7 +101,8 @@ class AdhocReads:
     def schemas(self) -> SqlSchemas:
         from logctl.services.sql.admin.registry_schemas import registry_schemas
 
-        return registry_schemas(self._session.renewed())
+        files = self._files.codecs
+        return registry_schemas(self._session.renewed(), files, has_registry=not files or self.has_registry)
 
     @cached_property
     def has_registry(self) -> bool:
@@ -92,6 +113,29 @@ class AdhocReads:
     @property
     def has_masks(self) -> bool:
         return self._masked is not None
+
+    @property
+    def masks_all_values(self) -> bool:
+        return self._masked is not None and VALUE in self._masked.whole_parts
+
+    @property
+    def value_file(self) -> str:
+        return self._files.locations.get(VALUE, "")
+
+    def file_parts(self, topic: str) -> tuple[str, ...]:
+        """Return the parts of the topic's records that a local schema file describes: at least half of a sample."""
+        if not self._files.locations:
+            return ()
+        fits: dict[str, list[bool]] = {part: [] for part in self._files.locations}
+        for spans in sample_spans(self.spans(topic, ReadBounds())):
+            for chunk in self._stored_chunks(spans, RecordParts(KEY in fits, VALUE in fits), is_sample=True):
+                for part in fits:
+                    fits[part] += self._files.fits(chunk, part)
+        for part, results in fits.items():
+            if 0 < 2 * sum(results) < len(results):
+                file, share = self._files.locations[part], f"{sum(results)} of {len(results)} sampled {part}s"
+                self.notices[f"topic {topic}: the schema file {file} is not used, because it fits only {share}"] = None
+        return tuple(part for part, results in fits.items() if 2 * sum(results) >= len(results) > 0)
 
     def turn(self) -> None:
         """Report progress. Raises Cancelled."""
@@ -166,13 +210,26 @@ class AdhocReads:
         self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, with_key_ids: bool = False
     ) -> Iterator[MaskedChunk]:
         """A sample does not count as progress."""
+        with closing(self._stored_chunks(spans, parts, is_sample=is_sample)) as chunks:
+            for chunk in chunks:
+                for part in parts.file_parts:
+                    chunk = self._files.with_ids(chunk, part) if getattr(parts, f"{part}s") else chunk
+                if self._masked is None:
+                    yield MaskedChunk(chunk, None)
+                else:
+                    masked, schemas = self._masked.mask(chunk)
+                    yield MaskedChunk(masked, self._key_ids(chunk.keys) if with_key_ids else None, schemas)
+
+    def _stored_chunks(
+        self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool
+    ) -> Generator[RecordChunk, None, None]:
         reader = ChunkReader(
             self._session.cluster,
             spans,
             with_keys=parts.keys,
             with_values=parts.values,
             with_headers=parts.headers,
-            pads_json=parts.json_only and self._masked is None,
+            pads_json=parts.json_only and self._masked is None and VALUE not in parts.file_parts,
             timeout_s=self._session.timeout_s,
             fetch_bytes=_FIRST_FETCH_BYTES,
         )
@@ -188,11 +245,7 @@ class AdhocReads:
                     if parts.with_ids and chunk.id_headers is not None and self.has_registry:
                         wanted = [part for part, is_read in (("key", parts.keys), ("value", parts.values)) if is_read]
                         chunk = self.schemas.with_ids(chunk, wanted)
-                    if self._masked is None:
-                        yield MaskedChunk(chunk, None)
-                    else:
-                        masked, schemas = self._masked.mask(chunk)
-                        yield MaskedChunk(masked, self._key_ids(chunk.keys) if with_key_ids else None, schemas)
+                    yield chunk
 
     def _key_ids(self, keys: BinaryColumn) -> BinaryColumn:
         return BinaryColumn.from_list(

@@ -7,12 +7,13 @@ place that is masked in either is masked in SQL's. The other fields keep the val
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_fields import KEY, VALUE, parse_field
+from logctl.admin.records.text import DecodedJson
 from logctl.services.sql.model.schemas import FieldPath, MaskedSchemas, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.records import Record, header_section, read_header_section
@@ -20,6 +21,7 @@ from logctl.wire.records import Record, header_section, read_header_section
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.record_view import RecordView
+    from logctl.schemas.codecs.codec import RegisteredCodec
     from logctl.services.sql.admin.answer import SqlOptions
 
 MASKED_WHOLE: Final = MASK.encode()
@@ -35,28 +37,40 @@ def masking_rules(session: Session, options: SqlOptions) -> tuple[str, ...]:
     return tuple(dict.fromkeys((*record_settings(session.target, session.connection_settings).masks, *options.masks)))
 
 
-def chunk_masker(session: Session, options: SqlOptions, schemas: Callable[[], SqlSchemas]) -> ChunkMasker | None:
-    """None without rules. `schemas` is called for payloads with a schema id. Raises UsageError."""
+def chunk_masker(
+    session: Session,
+    options: SqlOptions,
+    schemas: Callable[[], SqlSchemas],
+    files: Mapping[int, RegisteredCodec] | None = None,
+) -> ChunkMasker | None:
+    """None without rules. `schemas` is called for payloads with a schema id. `files`: as `FileSchemas.codecs`. Raises
+    UsageError."""
     rules = masking_rules(session, options)
     if not rules:
         return None
     from logctl.admin.records.record_view import record_view
 
-    settings = record_settings(session.target, session.connection_settings)._replace(masks=rules)
-    return ChunkMasker(rules, record_view(*settings).connect(session), schemas)
+    return ChunkMasker(rules, record_view(rules).connect(session), schemas, files or {})
 
 
 class ChunkMasker:
     """An Avro or Protobuf payload in which a field was masked becomes JSON. Raises the errors of a registry."""
 
-    def __init__(self, rules: tuple[str, ...], view: RecordView, schemas: Callable[[], SqlSchemas]) -> None:
+    def __init__(
+        self,
+        rules: tuple[str, ...],
+        view: RecordView,
+        schemas: Callable[[], SqlSchemas],
+        files: Mapping[int, RegisteredCodec],
+    ) -> None:
         assert view.masked is not None
         self._masked = view.masked
         self._codecs = view.schemas
         self._schemas = schemas
+        self._files = files
         fields = [parse_field(rule) for rule in rules]
         self._parts = {field.part for field in fields}
-        self._whole_parts = {field.part for field in fields if field.path is None or not field.path.steps}
+        self.whole_parts = {field.part for field in fields if field.path is None or not field.path.steps}
 
     def mask(self, chunk: RecordChunk) -> tuple[RecordChunk, MaskedSchemas | None]:
         """The second result is about the values."""
@@ -76,7 +90,11 @@ class ChunkMasker:
         if part not in self._parts:
             return payloads, None
         rows = payloads.to_list()
-        if part in self._whole_parts or not self._codecs.has_registry or not any(map(_has_schema_id, rows)):
+        if (
+            part in self.whole_parts
+            or not (self._codecs.has_registry or self._files)
+            or not any(map(_has_schema_id, rows))
+        ):
             return BinaryColumn.from_list([rule(payload) for payload in rows]), None
         schemas, has_plain_json = self._schemas(), False
         paths: dict[int, set[FieldPath]] = {}
@@ -86,8 +104,7 @@ class ChunkMasker:
                 rows[row] = masked = rule(payload)
                 has_plain_json |= (masked or b"").lstrip().startswith(b"{")
             elif document is None:
-                rows[row] = rule(payload) if self._codecs.has_file else MASKED_WHOLE
-                has_plain_json |= rows[row] != MASKED_WHOLE
+                rows[row] = MASKED_WHOLE
             else:
                 has_plain_json |= document == payload[_HEADER_BYTES:]  # JSON Schema
                 rows[row], places = self._with_schema(payload, document, rule)
@@ -103,7 +120,7 @@ class ChunkMasker:
         from logctl.common.files import exact_json
 
         try:
-            decoded = self._codecs.decode(payload)
+            decoded = self._decoded(payload)
             shown, masked = rule(decoded) or MASKED_WHOLE, rule(document) or MASKED_WHOLE
             if MASKED_WHOLE in (shown, masked):
                 return MASKED_WHOLE, []
@@ -116,6 +133,17 @@ class ChunkMasker:
             return (MASKED_WHOLE, []) if merged == MASK else (masked, list(_masked_paths(merged)))
         except (ValueError, RecursionError):
             return MASKED_WHOLE, []
+
+    def _decoded(self, payload: bytes) -> DecodedJson:
+        """Return the JSON that rules are written for. Raises ValueError."""
+        from logctl.common.files import exact_json
+
+        if (file := self._files.get(int.from_bytes(payload[:_HEADER_BYTES]))) is None:
+            return self._codecs.decode(payload)
+        document = file.codec.decode(payload[_HEADER_BYTES:]).document
+        decoded = DecodedJson.of(exact_json.compact(document).encode("utf-8", "backslashreplace"))
+        decoded.document = document
+        return decoded
 
 
 def _has_schema_id(payload: bytes | None) -> bool:

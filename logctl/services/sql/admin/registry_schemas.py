@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cache, cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
@@ -42,10 +42,12 @@ _ROWS_AT_ONCE_MIN: Final = 2000
 _FORMATS: Final[dict[str, DataFormat]] = {"AVRO": "AVRO", "PROTOBUF": "PROTOBUF", "JSON": "JSON_SR"}
 
 
-def registry_schemas(session: Session) -> SqlSchemas:
+def registry_schemas(
+    session: Session, files: Mapping[int, RegisteredCodec] | None = None, *, has_registry: bool = True
+) -> SqlSchemas:
     """The registry is looked for when the first schema is needed, which raises NoService if there is none. The result
-    may be used by several threads."""
-    return _RegistrySchemas(session)
+    may be used by several threads. `files`: as `FileSchemas.codecs`. Without `has_registry`, other ids are unusable."""
+    return _RegistrySchemas(session, files or {}, has_registry)
 
 
 class _SchemaReader:
@@ -86,11 +88,20 @@ class _SchemaReader:
 
 
 class _RegistrySchemas:
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: Session, files: Mapping[int, RegisteredCodec], has_registry: bool) -> None:
         self._session = session
+        self._files = files
+        self._has_registry = has_registry
         self._schemas = RecordSchemas()
         self._lock = threading.Lock()
-        self._reader = lru_cache(_SCHEMAS_KEPT)(lambda schema_id: _SchemaReader(self._registry().of_id(schema_id)))
+        self._reader = lru_cache(_SCHEMAS_KEPT)(lambda schema_id: _SchemaReader(self._of_id(schema_id)))
+
+    def _of_id(self, schema_id: int) -> RegisteredCodec:
+        if schema_id in self._files:
+            return self._files[schema_id]
+        if not self._has_registry:
+            raise UnusableSchema("the record does not fit the schema file, and no schema registry is known")
+        return self._registry().of_id(schema_id)
 
     def _registry(self) -> RecordSchemas:
         with self._lock:

@@ -7,9 +7,8 @@ from typing import Final, NamedTuple, Protocol
 
 import duckdb
 
-from logctl.client.positions import Range
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
+from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans, sample_spans
 from logctl.services.sql.admin.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
 from logctl.services.sql.model.adhoc.split_keys import SplitKeys
@@ -19,11 +18,9 @@ from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFi
 from logctl.services.sql.model.adhoc.topic_rows import RecordCount, RowLayout, TopicRows, rows_view
 from logctl.wire.record_chunk import RecordChunk
 
-_SAMPLED_PARTITIONS: Final = 3
-_SAMPLED_RECORDS: Final = 50
-"""At each end of a partition."""
 _QUICK_RESTARTS: Final = 3
 _HINTED_COLUMNS: Final = 30
+_LOST_TIME: Final = "a date or time that is invalid or out of range"
 
 
 class ColumnsChanged(Exception):
@@ -95,20 +92,24 @@ class TopicSource:
         self._table = table
         self._fields = fields
         self._topic = fields.topic
+        self._file_parts = reads.file_parts(self._topic)
         self._rows = TopicRows(
             database,
             fields,
-            lambda: reads.schemas if reads.has_registry else None,
+            lambda: reads.schemas if self._file_parts or reads.has_registry else None,
             checks_all=reads.options.strict,
             is_latest=table.is_latest,
+            has_key_file="key" in self._file_parts,
         )
         self._bounds = ReadBounds()
         self._spans: TopicSpans = {}
         self._is_sampled = False
+        self._has_hidden_sample = False
         self._searched: list[TopicSpans] = []
         self._restarts = 0
         self._unreadable = RecordCount()
         self._keyless = RecordCount()
+        self._lost_times = RecordCount()
         self._split_keys = SplitKeys()
         self._has_repeated_headers = False
 
@@ -126,12 +127,11 @@ class TopicSource:
 
     def sample(self, spans: TopicSpans) -> None:
         """The oldest and the newest records of a few partitions; without records, the latest schema of the topic."""
-        chosen = list(spans.items())[:: len(spans) // (_SAMPLED_PARTITIONS + 1) + 1][:_SAMPLED_PARTITIONS]
-        oldest = {place: Range(first, min(end, first + _SAMPLED_RECORDS)) for place, (first, end) in chosen}
-        newest = {place: Range(max(oldest[place].end, end - _SAMPLED_RECORDS), end) for place, (_, end) in chosen}
-        for part in (oldest, newest):
-            for chunk, _, schemas in self._reads.chunks(part, RecordParts(keys=False), is_sample=True):
+        parts = RecordParts(keys=False, file_parts=self._file_parts)
+        for sampled in sample_spans(spans):
+            for chunk, _, schemas in self._reads.chunks(sampled, parts, is_sample=True):
                 self._rows.sample(chunk, schemas)
+                self._has_hidden_sample |= bool(rows_masked_whole(self._reads, chunk))
         if not spans and self._reads.has_registry:
             found = self._reads.schemas.columns_of_subject(f"{self._topic}-value")
             self._fields.observe_schema(found[1] if found else (), (0, 0))
@@ -146,7 +146,8 @@ class TopicSource:
             if spans in self._searched:
                 continue
             self._reads.offsets_read, self._reads.offsets_total = 0, offset_count(spans)
-            for chunk, _, schemas in self._reads.chunks(spans, RecordParts(keys=False, json_only=True)):
+            parts = RecordParts(keys=False, json_only=True, file_parts=self._file_parts)
+            for chunk, _, schemas in self._reads.chunks(spans, parts):
                 self._rows.convert(chunk, None, schemas, checks_names=True)
                 if self._rows.layout != layout:
                     return True
@@ -157,6 +158,12 @@ class TopicSource:
         outcome = "value fields are shown as NULL"
         notices = self._fields.remarks() + unreadable_notice(self._topic, self._unreadable, outcome)
         notices += self._registry_advice()
+        if count := self._lost_times.count:
+            records = "1 record has" if count == 1 else f"{count:,} records have"
+            notices.append(
+                f"topic {self._topic}: {records} {_LOST_TIME} (shown as NULL; _value has it); the first is in "
+                "partition {} at offset {}, in column {}".format(*self._lost_times.first)
+            )
         if self._keyless.count:
             keyless = "1 record" if self._keyless.count == 1 else f"{self._keyless.count:,} records"
             notices.append(f"topic {self._topic}: the SQL function latest() left out {keyless} without a key")
@@ -173,7 +180,10 @@ class TopicSource:
 
     def column_list(self) -> str:
         names = [column.name for column in self._fields.all_columns()]
-        return "; ".join([columns_hint(f"topic {self._topic}", [*names, *RECORD_COLUMNS]), *self._registry_advice()])
+        hints = [columns_hint(f"topic {self._topic}", [*names, *RECORD_COLUMNS]), *self._registry_advice()]
+        if self._reads.value_file and not names:
+            hints.append(f"the topic's values do not fit the schema file {self._reads.value_file}")
+        return "; ".join([*hints, f"in some records, {MASKED_WHOLE_REASON}"] if self._has_hidden_sample else hints)
 
     def _registry_advice(self) -> list[str]:
         advice = f"topic {self._topic} has values that may begin with a schema id; to decode them, give --registry URL"
@@ -186,20 +196,32 @@ class TopicSource:
             values="_value" in columns or self._rows.reads_fields,
             headers="_headers" in columns or "_header_list" in columns,
             json_only="_value" not in columns,
+            file_parts=self._file_parts,
         )
         unreadable, keyless = self._unreadable, self._keyless = RecordCount(), RecordCount()
         split_keys = self._split_keys = SplitKeys()
+        lost_times = self._lost_times = RecordCount()
+        counts_hidden = parts.values and not self._reads.masks_all_values
         chunks = self._in_time(self._reads.chunks(self._spans, parts, with_key_ids=is_latest))
         for chunk, key_ids, schemas in chunks:
             converted = self._rows.convert(chunk, key_ids, schemas)
             if self._rows.layout != layout:
                 self._before_restart(chunks)
                 raise ColumnsChanged
-            hidden = rows_masked_whole(self._reads, chunk) if converted.unreadable else []
+            hidden = rows_masked_whole(self._reads, chunk) if counts_hidden else []
             for row, reason in (converted.unreadable | dict.fromkeys(hidden, MASKED_WHOLE_REASON)).items():
                 unreadable.add(1, int(chunk.partitions[row]), int(chunk.offsets[row]), reason)
             if unreadable.count and self._reads.options.strict:
                 raise unreadable_failure(self._topic, unreadable)
+            for row, name in converted.lost_times.items():
+                lost_times.add(1, int(chunk.partitions[row]), int(chunk.offsets[row]), name)
+            if lost_times.count and self._reads.options.strict:
+                partition, offset, name = lost_times.first
+                raise OperationFailed(
+                    f"topic {self._topic}: the record in partition {partition} at offset {offset} has {_LOST_TIME} "
+                    f"in column {name}",
+                    "leave out --strict to read it as NULL, or read the field from _value",
+                )
             keyless.count += chunk.rows - int(chunk.keys.is_present.sum()) if is_latest else 0
             if is_latest and len(self._spans) > 1:
                 split_keys.add(chunk.keys if key_ids is None else key_ids, chunk.partitions)

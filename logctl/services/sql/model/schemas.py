@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 
@@ -12,6 +12,11 @@ if TYPE_CHECKING:
 
 FieldPath = tuple[str, ...]
 """The names that lead into a document; an empty name stands for the items of an array."""
+FILE_PREFIXES: Final = {
+    "key": (b"\0\xff\xff\xff\xf0", b"\0\xff\xff\xff\xf1"),
+    "value": (b"\0\xff\xff\xff\xf2", b"\0\xff\xff\xff\xf3"),
+}
+"""The schema ids of local files, which no registry has: for data without an id, and in place of an id."""
 
 
 class DecodedColumn(NamedTuple):

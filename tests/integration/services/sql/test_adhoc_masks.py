@@ -1,4 +1,4 @@
-"""A masking rule hides its field from an ad-hoc query, and changes no other field."""
+"""Schemas in an ad-hoc query: a masking rule hides its field and changes no other, and a local file gives types."""
 
 from __future__ import annotations
 
@@ -16,8 +16,9 @@ from support.clients.filled_topics import fill
 from support.clusters.registry import running_registry
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.embedded import Node
+from logctl.schemas.codecs.codec import zigzag
 from logctl.schemas.formats import parse
 from logctl.services.sql.admin.adhoc_query import ask
 from logctl.services.sql.admin.answer import SqlOptions
@@ -26,6 +27,10 @@ from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 PROTOBUF = """syntax = "proto3"; import "google/type/date.proto";
 message M { uint64 u = 1; string card_no = 2; int32 z = 3; google.type.Date born = 4; map<string, int32> pins = 5; }"""
 MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}
+ORDER = 'syntax = "proto3"; message Order { int64 id = 1; int32 qty = 2; bool paid = 3; string card = 4; }'
+ORDERS = [b'\x08\x09\x10\x04\x18\x01"\x044111', b'\x08\x0a"\x011', b"\x08\x02", b""]
+TIMES = {"tm": "timestamp-millis", "tu": "timestamp-micros", "lt": "local-timestamp-millis", "du": "time-micros"}
+TIMES |= {"dm": "time-millis", "d": "date"}
 
 
 def record_type(name: str, **fields) -> dict:
@@ -52,11 +57,29 @@ def protobuf_values(client: SchemaRegistryClient) -> list[bytes]:
     return [header + one.SerializeToString() for one in (message(u=1), full)]
 
 
+def time_values(client: SchemaRegistryClient) -> list[bytes]:
+    """Return a record of zeros, and a record of the highest numbers."""
+    bits = {name: 31 if name in ("dm", "d") else 63 for name in TIMES}
+    fields = {name: {"type": "int" if bits[name] == 31 else "long", "logicalType": TIMES[name]} for name in TIMES}
+    nested = record_type("N", unset=["null", fields["d"]], at={"type": "array", "items": fields["tm"]})
+    schema = Schema(json.dumps(record_type("T", n="int", card="string", **fields, nested=nested)), "AVRO")
+    header = b"\0" + client.register_schema("times-value", schema).to_bytes(4)
+    rows = [[n, 0, *(n * (2**size - 1) for size in bits.values()), 0, 1, n * (2**63 - 1), 0] for n in (0, 1)]
+    return [header + b"".join(map(zigzag, numbers)) for numbers in rows]
+
+
 @pytest.fixture(scope="module")
 def target():
     with Node() as node, running_registry() as registry, SchemaRegistryClient({"url": registry.url}) as client:
         plain = [b'{"card": "4111", "n": 1}', b'{"card": "4111", "card": "4111", "n": 2}', b'{"card": "4111']
-        for topic, values in (("av", avro_values(client)), ("pb", protobuf_values(client)), ("plain", plain)):
+        topics = {"av": avro_values(client), "pb": protobuf_values(client), "plain": plain}
+        topics |= {"text": [b"one", b"two"], "with_empty": [b'{"n": 1}', b""], "times": time_values(client)}
+        topics["rarely"] = [ORDERS[0], b"one", b"two"]
+        topics["framed"] = [b"\0\0\0\0\x63\0" + order for order in ORDERS]
+        topics["bare_avro"] = [b"\0\x084111", b"\2\x084111", b"broken"]
+        topics["dayless"] = [topics["pb"][0] + b'"\x04\x08\x01\x10\x02']
+        fill(node.bootstrap_servers, "bare", [(ORDERS[0], order) for order in ORDERS])
+        for topic, values in topics.items():
             fill(node.bootstrap_servers, topic, [(None, value) for value in values])
         producer = Producer({"bootstrap.servers": node.bootstrap_servers})
         schema = Schema(json.dumps(record_type("H", n="int", card="string")), "AVRO")
@@ -117,3 +140,84 @@ def test_a_declared_stream_finds_the_schema_id_in_a_header(target, masks, card):
     columns = SqlColumn("N", "INTEGER"), SqlColumn("CARD", "VARCHAR")
     stream = SqlRelation("HEADED", "STREAM", "headed", columns, value_format="AVRO")
     assert answered(target, "SELECT n, card FROM headed", *masks, declared=lambda name: stream)[0] == [(0, card)]
+
+
+def test_a_topic_whose_values_are_all_masked_whole_has_a_notice(target):
+    for text in ("SELECT * FROM text", "SELECT _value FROM text"):
+        [notice] = answered(target, text, "value:$.card")[1]
+        assert "2 records could not be read" in notice
+        assert "the whole value is masked" in notice
+    assert answered(target, "SELECT * FROM text", "value", strict=True)[1] == []
+    with pytest.raises(UsageError) as raised:
+        answered(target, "SELECT card FROM text", "value:$.card")
+    assert "the whole value is masked" in raised.value.hint
+
+
+# ---- a local schema file ---------------------------------------------------------------------------------------------
+
+
+def with_file(target, folder, name="order.proto", *, has_registry=True, setting="logctl.schema.location"):
+    path = folder / name
+    path.write_text(ORDER if name.endswith(".proto") else json.dumps(record_type("O", id="long", card="string")))
+    services = target.services if has_registry else {}
+    return target._replace(services=services, properties=(f"{setting}={path}",))
+
+
+@pytest.mark.parametrize("masks", [(), ("value:$.card",)])
+@pytest.mark.parametrize(("topic", "has_registry"), [("bare", True), ("bare", False), ("framed", False)])
+def test_a_protobuf_file_gives_the_types_and_the_zeros(target, tmp_path, topic, has_registry, masks):
+    text = f"SELECT max(id), avg(qty), count(*) FILTER (NOT paid), max(card) FROM {topic}"
+    rows, notices, _ = answered(with_file(target, tmp_path, has_registry=has_registry), text, *masks, strict=True)
+    assert (rows, notices) == ([(10, 1.0, 3, "***" if masks else "4111")], [])
+
+
+@pytest.mark.parametrize("masks", [(), ("value:$.card",)])
+def test_avro_data_that_begins_like_a_schema_id_is_read_by_the_file(target, tmp_path, masks):
+    local = with_file(target, tmp_path, "order.avsc")
+    rows, [notice], _ = answered(local, "SELECT id, card, _value FROM bare_avro", *masks)
+    assert [row[:2] for row in rows] == [(number, "***" if masks else "4111") for number in (0, 1)] + [(None, None)]
+    assert rows[2][2] == ("***" if masks else "broken")
+    assert "1 record could not be read" in notice
+
+
+@pytest.mark.parametrize("masks", [(), ("value:$.card",)])
+@pytest.mark.parametrize("topic", ["av", "pb", "headed", "plain", "text", "with_empty"])
+def test_a_file_changes_no_other_topic(target, tmp_path, topic, masks):
+    text = f"SELECT * FROM {topic}"
+    assert answered(with_file(target, tmp_path), text, *masks) == answered(target, text, *masks)
+
+
+def test_a_file_that_is_not_used_is_named(target, tmp_path):
+    [notice] = answered(with_file(target, tmp_path), "SELECT * FROM rarely")[1]
+    assert "fits only 1 of 3" in notice
+    with pytest.raises(UsageError) as raised:
+        answered(with_file(target, tmp_path), "SELECT id FROM text")
+    assert "order.proto" in raised.value.hint
+
+
+@pytest.mark.parametrize(("masks", "card"), [((), "4111"), (("key:$.card",), "***")])
+def test_keys_are_read_by_their_file(target, tmp_path, masks, card):
+    local = with_file(target, tmp_path, setting="logctl.key.schema.location")
+    [(key,)] = answered(local, "SELECT _key FROM bare WHERE _offset = 0", *masks)[0]
+    assert json.loads(key) == {"id": 9, "qty": 4, "paid": True, "card": card}
+
+
+# ---- times beyond SQL's types ----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("masks", [(), ("value:$.card",)])
+@pytest.mark.parametrize("column", [*TIMES, "nested"])
+def test_a_time_that_its_type_cannot_hold_has_a_notice(target, column, masks):
+    text = f"SELECT n, {column} FROM times"
+    rows, [notice], _ = answered(target, text, *masks)
+    assert [row[0] for row in rows] == [0, 1]
+    assert f"partition 0 at offset 1, in column {column}" in notice
+    assert answered(target, f"{text} WHERE _offset = 0", *masks, strict=True)[1] == []
+    with pytest.raises(OperationFailed, match=f"column {column}"):
+        answered(target, text, *masks, strict=True)
+
+
+def test_a_protobuf_date_without_a_day_has_a_notice(target):
+    rows, [notice], _ = answered(target, "SELECT born FROM dayless")
+    assert rows == [(None,)]
+    assert "in column born" in notice

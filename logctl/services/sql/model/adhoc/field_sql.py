@@ -6,6 +6,7 @@ A check may reject a value that fits, since `FieldShape` then decides. It never 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
@@ -20,10 +21,21 @@ _SCAN_BYTES: Final = 256 << 10
 """Scanned at once, so that the intermediate arrays stay in the processor's cache."""
 _LONG_RUN: Final = 16
 _EIGHT_TRUE: Final = 0x0101010101010101
+_NAME_OR_TIME_TYPE: Final = re.compile(r'("[^"]*")|\b(?:DATE|TIME|TIMESTAMP|TIMESTAMP_NS)\b(?! )')
 
 
 def transformed(text: str, types: str | Mapping[str, str] | list[str]) -> str:
     return f"json_transform({text}, {quote_text(json.dumps(types))})"
+
+
+def loses_time(text: str, value: str, column_type: str) -> str | None:
+    """Whether `value`, the converted JSON text, has NULL for a date or time. None for a type without these."""
+    as_text = _NAME_OR_TIME_TYPE.sub(lambda match: match[1] or "VARCHAR", column_type)
+    if as_text == column_type:
+        return None
+    if as_text != "VARCHAR":
+        value = f"try(CAST({transformed(text, as_text)} AS {column_type}))"
+    return f"{text} IS NOT NULL AND {value} IS NULL"
 
 
 def has_only_names(document: str, names: Iterable[str]) -> str:

@@ -23,11 +23,13 @@ from logctl.services.sql.model.adhoc.shapes import is_plain_name, parse_object, 
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, FieldColumn, TopicFields
 from logctl.services.sql.model.arrow import ChunkTable, first_column, query_arrays
 from logctl.services.sql.model.database import quote_name, quote_text
-from logctl.services.sql.model.schemas import MaskedSchemas, SqlSchemas
+from logctl.services.sql.model.schemas import FILE_PREFIXES, MaskedSchemas, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.records import read_header_section
 
 _FITS, _UNREADABLE, _SUSPECT = 0, 1, 2
+_LOST_TIME: Final = 4
+"""Added to a mark."""
 _FIRST_SUSPECTS: Final = 50
 _SCHEMA_ID_END: Final = 5
 _NOT_AN_OBJECT: Final = "the record's value is not a JSON object"
@@ -69,16 +71,19 @@ class RecordCount:
 
 
 class ConvertedChunk(NamedTuple):
-    """`arrays`: Arrow arrays. `unreadable`: the reason by row. `has_repeated_headers`: `_headers` lacks a value."""
+    """`arrays`: Arrow arrays. `unreadable`: the reason by row. `has_repeated_headers`: `_headers` lacks a value.
+    `lost_times`: by row, the first column in which a date or time has become NULL."""
 
     arrays: list[Any]
     unreadable: dict[int, str]
-    has_repeated_headers: bool = False
+    has_repeated_headers: bool
+    lost_times: dict[int, str]
 
 
 class TopicRows:
     """`schemas` is called when a payload begins like one with a schema id; it gives None without a registry.
-    `checks_all`: parse each value, also if the query needs no field. `is_latest`: as for `rows_view`."""
+    `checks_all`: parse each value, also if the query needs no field. `is_latest`: as for `rows_view`.
+    `has_key_file`: a local schema file describes the keys."""
 
     def __init__(
         self,
@@ -88,6 +93,7 @@ class TopicRows:
         *,
         checks_all: bool = False,
         is_latest: bool = False,
+        has_key_file: bool = False,
     ) -> None:
         self.fields = fields
         self.lacks_registry = False
@@ -98,7 +104,7 @@ class TopicRows:
         self._more_columns = f", {_LATEST_COLUMNS}" if is_latest else ""
         self._schema_ids: set[int] = set()
         self._is_thorough = False
-        self._has_key_schema: bool | None = None
+        self._has_key_schema: bool | None = has_key_file or None
 
     @property
     def layout(self) -> RowLayout:
@@ -146,21 +152,21 @@ class TopicRows:
             sections = [None] * chunk.rows if chunk.headers is None else chunk.headers.to_list()
             extra["header_pairs"], has_repeated = _header_pairs(sections)
         if not self.reads_fields:
-            return ConvertedChunk(self._run(self._select(_Checks.NONE), chunk, extra)[1], unreadable, has_repeated)
+            return ConvertedChunk(self._run(self._select(_Checks.NONE), chunk, extra)[1], unreadable, has_repeated, {})
         may_be_object = _BEGINS_OBJECT[_first_bytes(documents)]
         extra["document"] = documents._replace(is_present=documents.is_present & may_be_object)
         if not (self._schema_ids and self.fields.is_all_from_schemas):
             extra["is_long"] = field_sql.rows_with_long_numbers(documents).view(np.int8)
-        arrays, is_unreadable = self._verified(chunk, extra, checks_names)
+        arrays, is_unreadable, lost_times = self._verified(chunk, extra, checks_names)
         if self.fields.shapes:
             is_unreadable |= documents.is_present & ~may_be_object
         unreadable |= dict.fromkeys(np.flatnonzero(is_unreadable).tolist(), _NOT_AN_OBJECT)
-        return ConvertedChunk(arrays, unreadable, has_repeated)
+        return ConvertedChunk(arrays, unreadable, has_repeated, lost_times)
 
     def _verified(
         self, chunk: RecordChunk, extra: dict[str, Any], checks_names: bool
-    ) -> tuple[list[Any], NDArray[np.bool_]]:
-        """The rows under types that hold all of them, and which rows are unreadable."""
+    ) -> tuple[list[Any], NDArray[np.bool_], dict[int, str]]:
+        """The rows under types that hold all of them, which rows are unreadable, and the lost times."""
         documents: BinaryColumn = extra["document"]
         replaced: dict[int, bytes | None] = {}
         is_seen, most = np.zeros(chunk.rows, np.bool_), _FIRST_SUSPECTS
@@ -168,13 +174,13 @@ class TopicRows:
             with suppress(duckdb.InvalidInputException, duckdb.ConversionException):
                 arrays = self._run(self._select(_Checks.QUICK), chunk, extra)[1]
                 if not first_column(arrays).any():
-                    return arrays, np.zeros(chunk.rows, np.bool_)
+                    return arrays, np.zeros(chunk.rows, np.bool_), {}
             self._is_thorough = True
         checks = _Checks.ALL_NAMES if checks_names or self.fields.needs_all else _Checks.THOROUGH
         select, used_select = self._select(checks), ""
         while select != used_select:
             arrays, used_select = self._run(select, chunk, extra)[1], select
-            marks = first_column(arrays)
+            has_lost_time, marks = np.divmod(first_column(arrays), _LOST_TIME)
             suspects = np.flatnonzero((marks == _SUSPECT) & ~is_seen)
             while len(suspects) and select == used_select:
                 for row in suspects[:most].tolist():
@@ -188,7 +194,15 @@ class TopicRows:
             extra = extra | {"document": BinaryColumn.from_list(rows)}
             arrays = self._run(self._select(_Checks.NONE), chunk, extra)[1]
             is_unreadable[[row for row, document in replaced.items() if document is None]] = True
-        return arrays, is_unreadable
+        return arrays, is_unreadable, self._lost_times(chunk, extra) if has_lost_time.any() else {}
+
+    def _lost_times(self, chunk: RecordChunk, extra: dict[str, Any]) -> dict[int, str]:
+        names: dict[int, str] = {}
+        for column in reversed(self.layout.fields):
+            if column.is_from_schema and field_sql.loses_time("", "", column.type):
+                marks = first_column(self._run(self._select(_Checks.THOROUGH, column), chunk, extra)[1])
+                names |= dict.fromkeys(np.flatnonzero(marks >= _LOST_TIME).tolist(), column.name)
+        return names
 
     def _inspect(
         self, chunk: RecordChunk, documents: BinaryColumn, row: int, replaced: dict[int, bytes | None]
@@ -227,7 +241,7 @@ class TopicRows:
         rows = rows[documents.is_present[rows]]
         if (np.diff(values.bounds)[rows] - _SCHEMA_ID_END == np.diff(documents.bounds)[rows]).all() and len(rows):
             self.fields.observe_plain_json()  # JSON Schema: the text follows the id
-        ids = values.data[values.bounds[rows, None] + np.arange(1, _SCHEMA_ID_END)].view(">i4").ravel()
+        ids = values.data[values.bounds[rows, None] + np.arange(1, _SCHEMA_ID_END)].view(">u4").ravel()
         for index in np.flatnonzero(~np.isin(ids, list(self._schema_ids))).tolist():
             if (schema_id := int(ids[index])) not in self._schema_ids:
                 place = int(chunk.partitions[rows[index]]), int(chunk.offsets[rows[index]])
@@ -248,8 +262,9 @@ class TopicRows:
 
     # -- the query of a chunk ------------------------------------------------------------------------------------------
 
-    def _select(self, level: _Checks) -> str:
-        layout, shapes = self.layout, self.fields.shapes
+    def _select(self, level: _Checks, only: FieldColumn | None = None) -> str:
+        """`only`: the column whose lost times are marked; by default all."""
+        layout, shapes, losses = self.layout, self.fields.shapes, []
         as_text = {column.field for column in layout.fields if column.type == "VARCHAR"}
         as_text -= {field for field in as_text if shapes[field].form != "VARCHAR"}
         as_text = {name for column in layout.fields if column.field in as_text for name in column.spellings}
@@ -257,7 +272,8 @@ class TopicRows:
         spellings = [name for column in layout.fields for name in column.spellings]
         parsed, extractions = _field_texts([*spellings, *unseen], as_text)
         texts = {field: f"t{number}" for number, field in enumerate(extractions)}
-        values, checks = [], [f"{texts[name]} IS NULL" for name in unseen]
+        values: list[str] = []
+        checks = [f"{texts[name]} IS NULL" for name in unseen]
         for column in layout.fields:
             text, shape = texts[column.field], shapes[column.field]
             if len(column.spellings) > 1:
@@ -266,6 +282,8 @@ class TopicRows:
                 checks += [] if column.field in self.fields.doubled else [f"list_count([{alike}]) < 2"]
             if not column.is_from_schema and shape.form in ("VARCHAR", "DECIMAL", "STRUCT", "LIST"):
                 checks.append(field_sql.has_no_underflow(text, "json_text"))
+            if column.is_from_schema and only in (None, column):
+                losses.append(field_sql.loses_time(text, f"c{len(values)}", column.type))
             if column.field in as_text:
                 values.append(text)
             elif column.is_from_schema or level is _Checks.NONE:
@@ -277,6 +295,8 @@ class TopicRows:
         if level is not _Checks.NONE:
             is_complete = field_sql.all_of(f"c{number} IS NOT NULL" for number in range(len(layout.fields)))
             mark = self._mark(level, field_sql.all_of(checks), is_complete)
+            if any(losses):
+                mark += f" + if({' OR '.join(filter(None, losses))}, {_LOST_TIME}, 0)"
         values += [_RECORD_VALUES[name] for name in layout.record_columns]
         guard = "" if level is _Checks.QUICK else "try"
         rows = f"SELECT *, {guard}(decode(document)) AS json_text FROM chunk"
@@ -370,7 +390,9 @@ def _first_bytes(column: BinaryColumn) -> NDArray[np.int16]:
 def _or_stored(documents: BinaryColumn, stored: BinaryColumn, errors: dict[int, str]) -> BinaryColumn:
     if not errors:
         return documents
-    pairs = zip(documents.to_list(), stored.to_list(), strict=True)
+    key, value = (prefixes[0] for prefixes in FILE_PREFIXES.values())
+    payloads = [payload and payload.removeprefix(key).removeprefix(value) for payload in stored.to_list()]
+    pairs = zip(documents.to_list(), payloads, strict=True)
     return BinaryColumn.from_list([payload if document is None else document for document, payload in pairs])
 
 

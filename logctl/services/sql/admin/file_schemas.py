@@ -1,0 +1,85 @@
+"""Local schema files for ad-hoc queries.
+
+A payload that a file describes gets a schema id that no registry has, and is then read like a registry's. A context's
+file is not meant for every topic, so a sample decides whether it is used for a topic. JSON objects and payloads that
+the registry decodes never go to the file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from typing import Final
+
+from logctl.admin.contexts.record_settings import RecordSettings
+from logctl.schemas.codecs.codec import RegisteredCodec
+from logctl.schemas.codecs.id_headers import HeaderId, id_header
+from logctl.services.sql.model.formats.json_rewriting import is_json
+from logctl.services.sql.model.schemas import FILE_PREFIXES, SqlSchemas
+from logctl.wire.record_chunk import BinaryColumn, RecordChunk
+from logctl.wire.records import read_header_section
+
+_HEADER_BYTES: Final = 5
+
+
+class FileSchemas:
+    """`codecs`: by the ids of FILE_PREFIXES. `registry` gives None without a registry. `masks_keys`: masking rules
+    search keys, for which the values' file stands in for a missing key file. Raises UsageError for an unusable file."""
+
+    def __init__(self, settings: RecordSettings, registry: Callable[[], SqlSchemas | None], masks_keys: bool) -> None:
+        key_file = settings.key_schema_file or (settings.schema_file if masks_keys else "")
+        self.locations = {part: file for part, file in (("key", key_file), ("value", settings.schema_file)) if file}
+        self.codecs: dict[int, RegisteredCodec] = {}
+        self._registry = registry
+        for part, location in self.locations.items():
+            from logctl.schemas.codecs.schema_files import codecs_of_file
+
+            file = codecs_of_file(location, settings.proto_path)
+            for schema_id, codec in zip(map(int.from_bytes, FILE_PREFIXES[part]), file[1:3], strict=True):
+                self.codecs[schema_id] = RegisteredCodec(schema_id, file.schema_type, codec, schema=file.schema)
+
+    def fits(self, chunk: RecordChunk, part: str) -> list[bool]:
+        """Return whether the file decodes each payload that needs it. Every Protobuf message fits an empty payload,
+        which therefore tells nothing."""
+        payloads = getattr(chunk, f"{part}s").to_list()
+        candidates = self._candidates(chunk, payloads, part)
+        return [any(map(self._decodes, forms)) for row, forms in candidates if payloads[row]]
+
+    def with_ids(self, chunk: RecordChunk, part: str) -> RecordChunk:
+        """Return the chunk with the file's ids in front of the payloads of this part."""
+        payloads, plain = getattr(chunk, f"{part}s").to_list(), FILE_PREFIXES[part][0]
+        for row, forms in self._candidates(chunk, payloads, part):
+            is_certain = len(forms) == 1 and forms[0].startswith(plain)
+            payloads[row] = forms[0] if is_certain else next(filter(self._decodes, forms), payloads[row])
+        column = BinaryColumn.from_list(payloads)
+        return chunk._replace(keys=column) if part == "key" else chunk._replace(values=column)
+
+    def _candidates(
+        self, chunk: RecordChunk, payloads: list[bytes | None], part: str
+    ) -> Iterator[tuple[int, list[bytes]]]:
+        """Yield each row that needs the file, and its payload behind each id that may apply."""
+        plain, after_id = FILE_PREFIXES[part]
+        sections = [None] * chunk.rows if chunk.id_headers is None else chunk.id_headers.to_list()
+        with_id = []
+        for row, (payload, section) in enumerate(zip(payloads, sections, strict=True)):
+            if payload is None or (payload[:64].lstrip().startswith(b"{") and is_json(payload)):
+                continue
+            if section and (header := id_header(read_header_section(section), part)) is not None:
+                with suppress(ValueError):
+                    yield row, [after_id + HeaderId.parse(header).indexes + payload]
+            elif len(payload) < _HEADER_BYTES or payload[0] or (payload[1] and self._decodes(plain + payload)):
+                yield row, [plain + payload]
+            else:
+                with_id.append((row, payload))
+        if with_id and (registry := self._registry()) is not None:
+            errors = registry.to_json(BinaryColumn.from_list([payload for _, payload in with_id])).errors
+            yield from ((with_id[index][0], [plain + with_id[index][1]]) for index in errors)
+        else:
+            yield from ((row, [plain + payload, after_id + payload[_HEADER_BYTES:]]) for row, payload in with_id)
+
+    def _decodes(self, payload: bytes) -> bool:
+        try:
+            self.codecs[int.from_bytes(payload[:_HEADER_BYTES])].codec.decode(payload[_HEADER_BYTES:])
+        except (ValueError, RecursionError):
+            return False
+        return True
