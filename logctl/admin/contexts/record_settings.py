@@ -7,7 +7,8 @@
     logctl.format                           the topics whose keys or values are numbers (`records/topic_formats.py`)
     partitioner                             the hash that places the keys of written records
 
-A flag takes the place of the context's setting, but masking rules add up: none of the context's is lost.
+A flag takes the place of the context's setting, but masking rules add up: none of the context's is lost. Under rules
+for fields, `record_view` refuses another schema file.
 """
 
 from __future__ import annotations
@@ -19,25 +20,33 @@ from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
 from logctl.security.secret_sources import expanded
 
+_MASKS: Final = "logctl.mask"
 _SCHEMA_FILES: Final = ("logctl.schema.location", "logctl.key.schema.location", "logctl.proto.path")
 
 
 class RecordSettings(NamedTuple):
-    """Empty where nothing was said."""
+    """Empty where nothing was said. `overridden`: the settings without the flags, and those of the context alone, if
+    these have masking rules."""
 
     masks: tuple[str, ...] = ()
     schema_file: str = ""
     key_schema_file: str = ""
     proto_path: tuple[str, ...] = ()
+    overridden: tuple[RecordSettings, ...] = ()
 
 
 def record_settings(target: ClusterTarget, connection_settings: ConnectionSettings) -> RecordSettings:
     """Of the context in force, the file of --command-config and the flags, later ones over earlier ones. Raises
     UsageError."""
-    values = {ALIASES.get(one.name, one.name): one.value for one in _given(target, connection_settings)}
-    masks = listed_words(target, connection_settings, "logctl.mask")
+    of_saved, of_file, of_flags = _sources(target, connection_settings)
+    earlier = dict.fromkeys(_settings(given) for given in (of_saved, of_saved + of_file) if _words(given, _MASKS))
+    return _settings(of_saved + of_file + of_flags)._replace(overridden=tuple(earlier))
+
+
+def _settings(given: list[Given]) -> RecordSettings:
+    values = {ALIASES.get(one.name, one.name): one.value for one in given}
     file, key_file, folders = (expanded(values.get(name, ""), name) for name in _SCHEMA_FILES)
-    return RecordSettings(masks, file, key_file, tuple(filter(None, folders.split(":"))))
+    return RecordSettings(_words(given, _MASKS), file, key_file, tuple(filter(None, folders.split(":"))))
 
 
 def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
@@ -50,11 +59,19 @@ def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSetting
 
 def listed_words(target: ClusterTarget, connection_settings: ConnectionSettings, name: str) -> tuple[str, ...]:
     """The words of a property whose values in context, file and flags add up. Raises UsageError."""
-    values = (expanded(one.value, name) for one in _given(target, connection_settings) if one.name == name)
+    return _words(_given(target, connection_settings), name)
+
+
+def _words(given: list[Given], name: str) -> tuple[str, ...]:
+    values = (expanded(one.value, name) for one in given if one.name == name)
     return tuple(dict.fromkeys(word for value in values for word in value.split()))
 
 
 def _given(target: ClusterTarget, connection_settings: ConnectionSettings) -> list[Given]:
-    given = of_context(connection_settings.context)[0] if connection_settings.context is not None else []
-    given += from_file(target.command_config)[0] if target.command_config else []
-    return [*given, *from_flags(target.properties)]
+    return [given for source in _sources(target, connection_settings) for given in source]
+
+
+def _sources(target: ClusterTarget, connection_settings: ConnectionSettings) -> list[list[Given]]:
+    """Return the properties of the context, of --command-config and of the flags."""
+    saved = of_context(connection_settings.context)[0] if connection_settings.context is not None else []
+    return [saved, from_file(target.command_config)[0] if target.command_config else [], from_flags(target.properties)]

@@ -20,7 +20,7 @@ _Sent = TypeVar("_Sent", Record, NewRecord)
 
 class SchemaChoice(NamedTuple):
     """A schema by its id, by its subject, or from a file. `version` None: the latest. `message`: of a Protobuf schema.
-    Beside a `file`, the `id` is only written; without an id, data has no prefix."""
+    Beside a `file`, the `id` must be of that schema; without an id, data has no prefix."""
 
     subject: str = ""
     version: int | None = None
@@ -48,14 +48,9 @@ class PayloadEncoder:
     def __init__(self, schemas: RecordSchemas, choice: SchemaChoice, style: EncodingStyle = _USUAL_STYLE) -> None:
         self._schemas, self._choice, self._style = schemas, choice, style
         if choice.file:
-            self.schema, self.message = _of_file(choice, style), ""
+            self.schema, self.message = _of_file(schemas, choice, style), ""
             return
-        found = schemas.of_subject(choice.subject, choice.version) if choice.id is None else schemas.of_id(choice.id)
-        if found.has_rules:
-            raise OperationFailed(
-                f"the schema with the id {found.id} has data rules, such as field encryption, that logctl cannot run",
-                "produce the records with a client whose serializer runs the schema's data rules",
-            )
+        found = _registered(schemas, choice)
         self.schema = found
         self.message = _message_named(found, choice.message)
 
@@ -103,10 +98,25 @@ class PayloadEncoder:
         return f"the {part} does not fit the schema {self._choice.file or f'with the id {self.schema.id}'}: {error}"
 
 
-def _of_file(choice: SchemaChoice, style: EncodingStyle) -> RegisteredCodec:
+def _registered(schemas: RecordSchemas, choice: SchemaChoice) -> RegisteredCodec:
+    found = schemas.of_subject(choice.subject, choice.version) if choice.id is None else schemas.of_id(choice.id)
+    if found.has_rules:
+        raise OperationFailed(
+            f"the schema with the id {found.id} has data rules, such as field encryption, that logctl cannot run",
+            "produce the records with a client whose serializer runs the schema's data rules",
+        )
+    return found
+
+
+def _of_file(schemas: RecordSchemas, choice: SchemaChoice, style: EncodingStyle) -> RegisteredCodec:
     from logctl.schemas.codecs.schema_files import codecs_of_file
 
     file = codecs_of_file(f"{choice.file}:{choice.message}" if choice.message else choice.file, style.proto_path)
+    if choice.id is not None and schemas.has_registry and not file.is_schema_of(_registered(schemas, choice)):
+        raise UsageError(
+            f"{choice.file} differs from the schema with the id {choice.id}, with which consumers would read the data",
+            "give the id of the file's schema, or leave out the file to encode with the registry's schema",
+        )
     return RegisteredCodec(choice.id or 0, file.schema_type, file.plain if choice.id is None else file.after_id)
 
 
@@ -127,15 +137,21 @@ def _message_named(schema: RegisteredCodec, name: str) -> str:
 
 class PartEncoder:
     """Encodes the keys or the values of input lines: all with the chosen schema, or without a choice those that name a
-    schema id. `schemas` is called when the registry is first needed."""
+    schema id. `schemas` is called when the registry is first needed; a choice of a file with an id uses `known`, which
+    may lack a registry."""
 
     def __init__(
-        self, part: str, choice: SchemaChoice | None, schemas: Callable[[], RecordSchemas], style: EncodingStyle
+        self,
+        part: str,
+        choice: SchemaChoice | None,
+        schemas: Callable[[], RecordSchemas],
+        style: EncodingStyle,
+        known: RecordSchemas,
     ) -> None:
         self._part = part
         self._schemas = schemas
         self._style = style
-        self.chosen = choice and PayloadEncoder(RecordSchemas() if choice.file else schemas(), choice, style)
+        self.chosen = choice and PayloadEncoder(known if choice.file else schemas(), choice, style)
 
     def encoded(self, record: NewRecord, number: int) -> NewRecord:
         """Null stays null. Raises UsageError that names the line and the field."""

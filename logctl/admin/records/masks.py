@@ -22,7 +22,7 @@ from typing import Any, Final
 
 from logctl.admin.records.json_path import JsonPath
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField, parse_field
-from logctl.admin.records.text import DecodedJson
+from logctl.admin.records.text import DecodedJson, MaskedPayload
 from logctl.common.errors import UsageError
 from logctl.common.patterns import is_pattern, matches_either_reading, refuse_regexes
 from logctl.common.regex_spelling import looks_like_regex, must_be_regex
@@ -37,16 +37,21 @@ Masked = Callable[[Record], Record]
 
 
 def parse_masks(
-    rules: Iterable[str], structure: Callable[[bytes], Any], described: Masked = lambda record: record
+    rules: Iterable[str],
+    structure: Callable[[bytes], Any],
+    described: Masked = lambda record: record,
+    has_schema: Callable[[bytes], bool] = lambda data: False,
 ) -> Masked | None:
     """A function that masks a record; None without rules. `structure` answers the JSON of a key or value with numbers
-    as they were written, and raises ValueError for what is none. `described`: as `PayloadDecoder.described`.
-    Raises UsageError."""
+    as they were written, and raises ValueError for what is none. `described` and `has_schema`: as in
+    `PayloadDecoder`. Raises UsageError."""
     fields = [_field(rule) for rule in rules]
     if not fields:
         return None
     headers = {name for field in fields if field.part == HEADER for name in _header_patterns(field.header.lower())}
-    key, value = (_rule([field for field in fields if field.part == part], structure) for part in (KEY, VALUE))
+    key, value = (
+        _rule([field for field in fields if field.part == part], structure, has_schema) for part in (KEY, VALUE)
+    )
 
     @lru_cache(maxsize=1024)
     def is_masked(header: str) -> bool:
@@ -64,6 +69,12 @@ def parse_masks(
         return record._replace(key=shown_key, value=shown_value, headers=kept)
 
     return masked
+
+
+def has_field_rules(rules: Iterable[str], part: str) -> bool:
+    """Whether the rules mask single fields of the 'key' or the 'value', and not all of that part. Raises UsageError."""
+    paths = [field.path for field in map(_field, rules) if field.part == part]
+    return bool(paths) and all(path is not None and path.steps for path in paths)
 
 
 def _header_patterns(pattern: str) -> list[str]:
@@ -99,14 +110,23 @@ def _hidden(data: bytes | None) -> bytes | None:
     return None if data is None else MASK.encode()
 
 
-def _rule(fields: list[RecordField], structure: Callable[[bytes], Any]) -> Callable[[bytes | None], bytes | None]:
+def _rule(
+    fields: list[RecordField], structure: Callable[[bytes], Any], has_schema: Callable[[bytes], bool]
+) -> Callable[[bytes | None], bytes | None]:
     """What the rules make of a key or value."""
     if not fields:
         return lambda data: data
     paths = [field.path for field in fields if field.path is not None and field.path.steps]
     if len(paths) < len(fields):
         return _hidden
-    return lambda data: None if data is None else _in_part(data, paths, structure)
+
+    def in_part(data: bytes | None) -> bytes | None:
+        if data is None:
+            return None
+        shown = _in_part(data, paths, structure)
+        return MaskedPayload(shown) if shown is not data and has_schema(data) else shown
+
+    return in_part
 
 
 def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], Any]) -> bytes:
@@ -118,11 +138,34 @@ def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], An
     try:
         document, count = _replaced(data.document if isinstance(data, DecodedJson) else structure(data), paths)
         if isinstance(data, DecodedJson):
-            document, more = _replaced(without_branch_names(document), paths)
+            plain, more = _replaced(without_branch_names(document), paths)
             count += more
+            document = _with_branch_names(plain, document, data.is_avro_json) if count else document
         return exact_json.compact(document).encode("utf-8", "backslashreplace") if count else data
     except (ValueError, RecursionError, TypeError):
         return MASK.encode()
+
+
+def _with_branch_names(plain: Any, named: Any, keeps_all: bool) -> Any:
+    """Return the masked `plain` document with the names of union branches that `named` has. A union that holds a mask
+    gets its name only with `keeps_all`."""
+    from logctl.schemas.codecs.codec import NamedBranch
+
+    if isinstance(named, NamedBranch):
+        [(name, value)] = named.items()
+        inner = _with_branch_names(plain, value, keeps_all)
+        return {name: inner} if keeps_all or not _has_mask(plain) else inner
+    if isinstance(plain, dict):
+        return {name: _with_branch_names(value, named[name], keeps_all) for name, value in plain.items()}
+    if isinstance(plain, list):
+        return [_with_branch_names(item, other, keeps_all) for item, other in zip(plain, named, strict=True)]
+    return plain
+
+
+def _has_mask(document: Any) -> bool:
+    if isinstance(document, dict | list):
+        return any(map(_has_mask, document.values() if isinstance(document, dict) else document))
+    return document is MASK
 
 
 def _replaced(document: Any, paths: list[JsonPath]) -> tuple[Any, int]:

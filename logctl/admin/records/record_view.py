@@ -6,12 +6,14 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from logctl.admin.contexts.record_settings import RecordSettings
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.records.decoding import PayloadDecoder
-from logctl.admin.records.masks import Masked, parse_masks
+from logctl.admin.records.masks import Masked, has_field_rules, parse_masks
 from logctl.admin.records.schemas import RecordSchemas
+from logctl.common.errors import UsageError
 
 
 class RecordView(NamedTuple):
@@ -31,10 +33,31 @@ class RecordView(NamedTuple):
 
 
 def record_view(
-    masks: Sequence[str] = (), schema_file: str = "", key_schema_file: str = "", proto_path: Sequence[str] = ()
+    masks: Sequence[str] = (),
+    schema_file: str = "",
+    key_schema_file: str = "",
+    proto_path: Sequence[str] = (),
+    overridden: Sequence[RecordSettings] = (),
 ) -> RecordView:
     """The view of `RecordSettings`. Raises UsageError for settings that cannot be used, so that nothing is shown
     unmasked."""
     schemas = RecordSchemas(schema_file, key_schema_file, proto_path)
+    for saved in overridden:
+        if (saved.schema_file, saved.key_schema_file, saved.proto_path) == (schema_file, key_schema_file, proto_path):
+            continue
+        for part, location in (("value", schema_file), ("key", key_schema_file or schema_file)):
+            if location and has_field_rules(saved.masks, part):
+                own = RecordSchemas(saved.schema_file, saved.key_schema_file, saved.proto_path)
+                if not schemas.files[part].reads_like(own.files.get(part)):
+                    raise unmasking_file(location, part, "is not the schema file that is set with the rules")
     decoder = PayloadDecoder(schemas)
-    return RecordView(decoder, parse_masks(masks, decoder.exact, decoder.described), schemas)
+    return RecordView(decoder, parse_masks(masks, decoder.exact, decoder.described, decoder.has_schema), schemas)
+
+
+def unmasking_file(location: str, part: str, reason: str) -> UsageError:
+    """Return the refusal of a schema file that could show a masked field under another name."""
+    name = "logctl.key.schema.location" if part == "key" else "logctl.schema.location"
+    return UsageError(
+        f"the schema {location} could show masked fields of the {part} under other names: the file {reason}",
+        f"decode with the schema registry, or set {name} beside the rules, in the context",
+    )

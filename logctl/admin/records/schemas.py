@@ -56,12 +56,13 @@ class RecordSchemas:
 
     def __init__(self, file: str = "", key_file: str = "", proto_path: Sequence[str] = ()) -> None:
         """`file` also describes keys, unless there is a `key_file`. Raises UsageError for a file that is no schema."""
-        self._files: dict[str, FileCodecs] = {}
+        self.files: dict[str, FileCodecs] = {}
+        """By part, 'key' or 'value'."""
         if file or key_file:
             from logctl.schemas.codecs.schema_files import codecs_of_file
 
-            self._files = dict.fromkeys(ID_HEADERS, codecs_of_file(file, proto_path)) if file else {}
-            self._files |= {"key": codecs_of_file(key_file, proto_path)} if key_file else {}
+            self.files = dict.fromkeys(ID_HEADERS, codecs_of_file(file, proto_path)) if file else {}
+            self.files |= {"key": codecs_of_file(key_file, proto_path)} if key_file else {}
         self._has_key_file = bool(key_file)
         self._service: JsonService | None = None
         self._timeout_s = 0.0
@@ -84,11 +85,11 @@ class RecordSchemas:
 
     @property
     def has_file(self) -> bool:
-        return bool(self._files)
+        return bool(self.files)
 
     def described(self, record: Record) -> Record:
         """Return the record with a key and a value that know their id headers. The other methods need that."""
-        if not (self._has_key_file or (record.headers and (self.has_registry or self._files))):
+        if not (self._has_key_file or (record.headers and (self.has_registry or self.files))):
             return record
         parts: dict[str, Any] = {}
         for part in ID_HEADERS:
@@ -106,7 +107,7 @@ class RecordSchemas:
     def is_loaded(self, data: bytes) -> bool:
         """Whether the data has a schema id, and decoding it needs no request."""
         try:
-            schema = _identified(data)[0]
+            schema = identified(data)[0]
         except ValueError:
             return False
         return (self._ids.get(schema) if isinstance(schema, UUID) else schema) in self._known
@@ -118,14 +119,11 @@ class RecordSchemas:
     def decode(self, data: bytes, *, avro_json: bool = False) -> DecodedJson:
         """The payload as JSON text from which equal data can be encoded. `avro_json`: Avro data in Avro's own JSON
         encoding. Raises ValueError with the reason."""
-        try:
-            return self._with_codec(data, partial(_decoded, avro_json))
-        except RecursionError:
-            raise ValueError("the record key or value is nested too deeply") from None
+        return self._with_codec(data, partial(decoded_json, avro_json))
 
     def _with_codec(self, data: bytes, use: Callable[[Codec, bytes, int | None], _Found]) -> _Found:
         """Data without an id header may begin with a zero byte by chance, so the file also gets its turn."""
-        schema, payload = _identified(data)
+        schema, payload = identified(data)
         file, has_header = self._file_of(data), _header(data) is not None
         if self.has_registry and schema is not None and (payload or has_header or file is None):
             try:
@@ -146,7 +144,7 @@ class RecordSchemas:
         return use(file.after_id, payload, None)
 
     def _file_of(self, data: bytes) -> FileCodecs | None:
-        return self._files.get(data.part if isinstance(data, DescribedBytes) else "value")
+        return self.files.get(data.part if isinstance(data, DescribedBytes) else "value")
 
     def _registered(self, schema: int | UUID) -> RegisteredCodec:
         try:
@@ -214,7 +212,7 @@ def _header(data: bytes) -> bytes | None:
     return data.id_header if isinstance(data, DescribedBytes) else None
 
 
-def _identified(data: bytes) -> tuple[int | UUID | None, bytes]:
+def identified(data: bytes) -> tuple[int | UUID | None, bytes]:
     """Return the id or guid of the header, or else of the prefix, and the payload for its codec. Raises ValueError."""
     if (header := _header(data)) is not None:
         schema, indexes = HeaderId.parse(header)
@@ -230,18 +228,27 @@ def _keep(cache: dict[Any, Any], key: object, value: object) -> None:
         del cache[next(iter(cache))]
 
 
+def unchecked_id(location: str, reason: str) -> str:
+    """Return the warning for a schema file that is used with a schema id whose schema is unknown."""
+    return f"the schema id was not checked ({reason}), so {location} must be exactly the writer's schema"
+
+
 def in_avro_json(codec: Any) -> Codec | None:
     """Return the codec for Avro's own JSON encoding; None for another format."""
     return codec.in_avro_json() if hasattr(codec, "in_avro_json") else None
 
 
-def _decoded(avro_json: bool, codec: Codec, payload: bytes, schema_id: int | None) -> DecodedJson:
+def decoded_json(avro_json: bool, codec: Codec, payload: bytes, schema_id: int | None) -> DecodedJson:
+    """Return the payload as JSON text. Raises ValueError with the reason."""
     from logctl.common.files import exact_json
 
     avro_codec = in_avro_json(codec) if avro_json else None
-    document, message = (avro_codec or codec).decode(payload)
-    decoded = DecodedJson.of(exact_json.compact(document).encode("utf-8", "backslashreplace"), schema_id, message)
-    decoded.document, decoded.is_avro_json = document, avro_codec is not None
+    try:
+        document, message = (avro_codec or codec).decode(payload)
+        decoded = DecodedJson.of(exact_json.compact(document).encode("utf-8", "backslashreplace"), schema_id, message)
+    except RecursionError:
+        raise ValueError("the record key or value is nested too deeply") from None
+    decoded.document, decoded.is_avro_json, decoded.needs_schema = document, avro_codec is not None, True
     return decoded
 
 

@@ -12,7 +12,8 @@ string stands for its own JSON text, and its numbers keep their digits (files/ex
 
 A value that a schema decoded is its JSON document, beside "value_schema_id" and, for Protobuf, "value_message";
 likewise a key. Beside a schema id, null is an encoded null and no tombstone. "value_encoding": "avro-json" marks a
-document in Avro's own JSON encoding.
+document in Avro's own JSON encoding. "value_needs_schema": true stands in place of the id where a schema file decoded
+the value or a mask changed the value. Such a line is read back only with a schema.
 """
 
 from __future__ import annotations
@@ -35,18 +36,25 @@ _AVRO_JSON: Final = "avro-json"
 
 class DecodedJson(bytes):
     """The JSON text of a key or value that has a schema. `message`: the name of its Protobuf message.
-    `document`: the parsed text, where a codec made it."""
+    `document`: the parsed text, where a codec made it. `needs_schema`: a schema decoded the stored data."""
 
     schema_id: int | None = None
     message = ""
     document: Any = None
     is_avro_json = False
+    needs_schema = False
 
     @classmethod
     def of(cls, text: bytes, schema_id: int | None = None, message: str = "") -> DecodedJson:
         found = cls(text)
         found.schema_id, found.message = schema_id, message
         return found
+
+
+class MaskedPayload(bytes):
+    """The text that masks left of a key or value that has a schema."""
+
+    needs_schema = True
 
 
 class DescribedBytes(bytes):
@@ -78,11 +86,12 @@ class Undecodable(bytes):
     """The stored bytes of a key or value that should have been decoded."""
 
     reason = ""
+    needs_schema = False
 
     @classmethod
     def of(cls, data: bytes, reason: str) -> Undecodable:
         found = cls(data)
-        found.reason = reason
+        found.reason, found.needs_schema = reason, isinstance(data, MaskedPayload)
         return found
 
 
@@ -156,7 +165,7 @@ class LineFormat(NamedTuple):
 
 _FIELDS: Final = frozenset(("topic", "partition", "offset", "timestamp", "key", "value", "headers"))
 _MARKED: Final = frozenset(
-    f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message")
+    f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message", "needs_schema")
 )
 _WHOLE: Final = re.compile(r"-?[0-9]+")
 _ONE_A_LINE: Final = "write one JSON object per line; convert an array with: jq -c '.[]' FILE"
@@ -222,7 +231,16 @@ def _number_of(item: Mapping[str, Any], name: str, number: int, missing: int) ->
 
 def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) -> bytes | None:
     schema_id, message = _number_of(item, f"{name}_schema_id", number, -1), item.get(f"{name}_message")
+    needs_schema = item.get(f"{name}_needs_schema")
+    if not isinstance(needs_schema, bool | None):
+        raise UsageError(f"line {number}: {name}_needs_schema must be true or false")
     if not is_encoded and schema_id < 0:
+        if needs_schema:
+            flags = "--encode or --schema-file" if name == "value" else "--encode-key or --key-schema-file"
+            raise UsageError(
+                f"line {number}: the {name} was decoded with a schema, and the line names no schema id",
+                f"give {flags} for decoded lines, or remove the field {name}_needs_schema to write the text",
+            )
         if message is not None or item.get(f"{name}_schema_id") is not None:
             raise UsageError(f"line {number}: {name}_schema_id must be the id of a schema in the registry")
         return _bytes_of(item, name, number)
@@ -231,7 +249,7 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
         raise UsageError(f"line {number}: the field {name}_encoding cannot be combined with a schema", hint)
     if not isinstance(message, str | None):
         raise UsageError(f"line {number}: {name}_message must be the name of a Protobuf message")
-    if name not in item or (item[name] is None and schema_id < 0):
+    if name not in item or (item[name] is None and schema_id < 0 and not needs_schema):
         return None
     document = DecodedJson.of(_json_of(item[name]), schema_id if schema_id >= 0 else None, message or "")
     document.is_avro_json = item.get(f"{name}_encoding") == _AVRO_JSON
@@ -303,7 +321,9 @@ def as_item(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
         "offset": record.offset,
         "timestamp": record.timestamp,
         **_text_of("key", record.key, forms.key),
+        **_schema_fields("key", record.key),
         **_text_of("value", record.value, forms.value),
+        **_schema_fields("value", record.value),
         "headers": [{"key": name, **_text_of("value", value)} for name, value in record.headers],
     }
 
@@ -345,10 +365,18 @@ def _decoded_fields(name: str, value: DecodedJson) -> dict[str, Any]:
     fields = {name: exact_json.loads(value.decode())}
     if value.is_avro_json:
         fields[f"{name}_encoding"] = _AVRO_JSON
+    return fields
+
+
+def _schema_fields(name: str, value: Any) -> dict[str, Any]:
+    if not isinstance(value, DecodedJson):
+        return {f"{name}_needs_schema": True} if getattr(value, "needs_schema", False) else {}
+    fields: dict[str, Any] = {}
     if value.schema_id is not None:
         fields[f"{name}_schema_id"] = value.schema_id
-        fields |= {f"{name}_message": value.message} if value.message else {}
-    return fields
+    elif value.needs_schema:
+        fields[f"{name}_needs_schema"] = True
+    return fields | ({f"{name}_message": value.message} if value.message else {})
 
 
 def _structure(text: str) -> Any:

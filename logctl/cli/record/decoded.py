@@ -10,13 +10,14 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.contexts.record_settings import RecordSettings, record_settings
 from logctl.admin.contexts.services import service_of
+from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_view import record_view
 from logctl.admin.records.schemas import RecordSchemas, SchemaUnavailable
-from logctl.admin.records.text import DecodedJson, Forms, Undecodable
+from logctl.admin.records.text import DecodedJson, Forms, MaskedPayload, Undecodable
 from logctl.admin.records.topic_formats import TopicFormat
 from logctl.admin.wording import counted
 from logctl.common.errors import PartialFailure
@@ -41,10 +42,10 @@ class RecordDecoding:
         forms_of: Callable[[str], Forms],
         reading: SchemaReading,
     ) -> None:
-        view = record_view(*record_settings(session.target, session.connection_settings)).connect(session)
-        self._of_files = {
-            part: RecordSchemas(file, proto_path=reading.proto_path) for part, file in reading.files.items() if file
-        }
+        settings = record_settings(session.target, session.connection_settings)
+        view = record_view(*settings).connect(session)
+        self._of_files = _file_readings(parts, reading, view.schemas, settings)
+        has_file_option = any(reading.files.values())
         self._avro_json = reading.avro_json
         if parts - self._of_files.keys() and not view.schemas.has_file and not all(map(internal_reader, topics)):
             service_of(session, REGISTRY)
@@ -53,7 +54,7 @@ class RecordDecoding:
         def format_of(topic: str) -> TopicFormat:
             forms = forms_of(topic)
             is_bytes = not {"hex", "base64"}.isdisjoint(forms)
-            return TopicFormat(forms, internal_reader(topic) if parts and not (is_bytes or self._of_files) else None)
+            return TopicFormat(forms, internal_reader(topic) if parts and not (is_bytes or has_file_option) else None)
 
         self._format_of = format_of
         self._parts = parts
@@ -89,14 +90,15 @@ class RecordDecoding:
         return masked._replace(key=_after_masks(record.key, masked.key), value=_after_masks(record.value, masked.value))
 
     def _decoded(self, stored: Record, part: str) -> Any:
-        schemas = self._of_files.get(part, self._schemas)
-        data = getattr(schemas.described(stored), part)
         try:
-            return None if data is None else schemas.decode(data, avro_json=self._avro_json)
+            if part in self._of_files:
+                return self._of_files[part].decode(stored, self._avro_json)
+            data = getattr(self._schemas.described(stored), part)
+            return None if data is None else self._schemas.decode(data, avro_json=self._avro_json)
         except SchemaUnavailable as error:
             raise error.cause from None
         except ValueError as error:
-            return Undecodable.of(data or b"", str(error))
+            return Undecodable.of(getattr(stored, part), str(error))
 
     def warnings(self, event: Delivered) -> list[str]:
         """About the records of the event, and those that were left out of it."""
@@ -108,7 +110,11 @@ class RecordDecoding:
             if isinstance(data := getattr(record, part), Undecodable)
         )
         self._failures += len({offset for offset, _, _ in found})
-        return [
+        of_files: list[str] = []
+        for reading in self._of_files.values():
+            of_files += reading.warnings
+            reading.warnings.clear()
+        return of_files + [
             f"topic {event.topic}, partition {event.partition}, offset {offset}: the {part} was not decoded: {reason}"
             for offset, part, reason in found
         ]
@@ -120,10 +126,30 @@ class RecordDecoding:
             raise PartialFailure(f"{counted(self._failures, 'record')} could not be decoded", [], hint)
 
 
+def _file_readings(
+    parts: Sequence[str], reading: SchemaReading, schemas: RecordSchemas, settings: RecordSettings
+) -> dict[str, FileReading]:
+    """Return the readings of the parts with a file option, and without a registry also of those with a configured
+    file. Raises UsageError."""
+    configured = {"key": settings.key_schema_file or settings.schema_file, "value": settings.schema_file}
+    readings = {}
+    for part in parts:
+        if location := reading.files[part]:
+            file = RecordSchemas(location, proto_path=reading.proto_path).files[part]
+            readings[part] = FileReading(part, location, file, schemas, settings)
+        elif configured[part] and not schemas.has_registry:
+            readings[part] = FileReading(part, configured[part], schemas.files[part], schemas, settings)
+    return readings
+
+
 def _after_masks(decoded: bytes | None, masked: bytes | None) -> bytes | None:
     """Masked JSON loses its schema id, and a reason could quote masked data."""
     if masked is not None and isinstance(decoded, Undecodable):
         return Undecodable.of(masked, "the reason is not shown, because it could reveal masked data")
     if masked is decoded or masked is None or not isinstance(decoded, DecodedJson):
         return masked
-    return masked if masked == MASK.encode() else DecodedJson.of(masked)
+    if masked == MASK.encode():
+        return MaskedPayload(masked) if decoded.needs_schema else masked
+    document = DecodedJson.of(masked, None, decoded.message)
+    document.is_avro_json, document.needs_schema = decoded.is_avro_json, decoded.needs_schema
+    return document

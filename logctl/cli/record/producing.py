@@ -6,6 +6,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cache
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
@@ -67,7 +68,7 @@ class Source(NamedTuple):
                 groups = intake.lines(
                     descriptor, interrupts, name=source_name(name), document=self.document, patience_s=patience_s
                 )
-                for lines in _without_last_empty(groups) if self._refuses_empty_line() else groups:
+                for lines in _without_last_blank(groups, cache(self._is_refused)):
                     if lines is None:
                         yield None
                         continue
@@ -76,9 +77,9 @@ class Source(NamedTuple):
                     number += len(lines)
                     meter.read_bytes += sum(map(len, lines)) + len(lines)
 
-    def _refuses_empty_line(self) -> bool:
+    def _is_refused(self, line: bytes) -> bool:
         try:
-            parsed = self.plain.parse(b"", 0) if self.parse is None else None
+            parsed = self.plain.parse(line, 0) if self.parse is None else None
             if parsed is not None and self.encode is not None:
                 self.encode(parsed, 0)
         except UsageError:
@@ -113,19 +114,22 @@ class Source(NamedTuple):
             yield parsed
 
 
-def _without_last_empty(groups: Iterator[list[bytes] | None]) -> Iterator[list[bytes] | None]:
-    """Yield the groups of lines without the empty lines at the end of the input, where an empty line is invalid."""
-    is_holding = False
+def _without_last_blank(
+    groups: Iterator[list[bytes] | None], is_refused: Callable[[bytes], bool]
+) -> Iterator[list[bytes] | None]:
+    """Yield the groups of lines without the invalid empty or blank lines at the end of the input."""
+    held: list[bytes] = []
     for lines in groups:
         if lines is None:
             yield None
             continue
         end = len(lines)
-        while end and not lines[end - 1]:
+        while end and not lines[end - 1].strip() and is_refused(lines[end - 1]):
             end -= 1
         if end:
-            yield [b""] * is_holding + lines[:end]  # the first empty line stops the input, so one stands for all
-        is_holding = end < len(lines)
+            yield held + lines[:end] if held or end < len(lines) else lines
+            held = []
+        held = held or lines[end : end + 1]  # the first invalid line stops the input, so one stands for all
 
 
 def produce(session: Session, topic: str, options: ProduceOptions, source: Source) -> int:

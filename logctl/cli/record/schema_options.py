@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.encoding import EncodingStyle, SchemaChoice
-    from logctl.admin.records.schemas import RecordSchemas
     from logctl.admin.records.text import Parsed
 
 _NUMBER_MAX: Final = (1 << 31) - 1
@@ -62,8 +61,9 @@ SchemaFile = Annotated[
     _option(
         "--schema-file",
         "FILE[:MESSAGE]",
-        "The values have this local schema, and no registry is asked: .proto, a descriptor set, or Avro. Data is read "
-        "with or without a schema id, and written without, unless --schema-id is given. Example: shop.proto:Order.",
+        "The values have this local schema: .proto, a descriptor set, or Avro. Data is read with or without a schema "
+        "id, and written without, unless --schema-id is given. If a registry is known, that id must name the same "
+        "schema, and Avro is read with the schema of its id. Example: shop.proto:Order.",
     ),
 ]
 KeySchemaFile = Annotated[
@@ -195,11 +195,11 @@ def record_encoder(
 ) -> Callable[[Parsed, int], Parsed]:
     """A function that encodes the record of a line. The chosen schemas are fetched now, before any record is sent."""
     from logctl.admin.records.encoding import PartEncoder
+    from logctl.admin.records.schemas import RecordSchemas, unchecked_id
 
     @cache
     def schemas() -> RecordSchemas:
         from logctl.admin.contexts.services import service_of
-        from logctl.admin.records.schemas import RecordSchemas
         from logctl.services.registry.plugin import REGISTRY
 
         found = RecordSchemas()
@@ -207,7 +207,15 @@ def record_encoder(
         return found
 
     choices = {flags.part: flags.choice(topic) for flags in parts}
-    keys, values = (PartEncoder(part, choice, schemas, style) for part, choice in choices.items())
+    with_id = dict.fromkeys(flags.file for flags in parts if flags.file and flags.id is not None)
+    known = RecordSchemas()
+    if with_id:
+        from logctl.admin.records.record_view import record_view
+
+        known = record_view().connect(session.renewed()).schemas
+    keys, values = (PartEncoder(part, choice, schemas, style, known) for part, choice in choices.items())
+    for file in () if known.has_registry else with_id:
+        session.front_end.warn(unchecked_id(file, "no schema registry is known"))
     types = {encoder.chosen.schema.schema_type for encoder in (keys, values) if encoder.chosen}
     if style.avro_json and types and "AVRO" not in types:
         raise UsageError(f"--avro-json applies only to Avro schemas, but the schema has the type {min(types)}")

@@ -15,14 +15,12 @@ from logctl.schemas.codecs.codec import DecodedData, read_zigzag, zigzag
 
 class AvroCodec:
     """`texts`: valid schemas, each behind those that it refers to; the last one describes the data. `has_id`: the
-    payloads follow a schema id, where the data of the schema "bytes" has no length in front. `is_strict`: as for
-    `AvroReader`."""
+    payloads follow a schema id, where the data of the schema "bytes" has no length in front."""
 
-    def __init__(self, texts: Sequence[str], *, has_id: bool = True, is_strict: bool = False) -> None:
+    def __init__(self, texts: Sequence[str], *, has_id: bool = True) -> None:
         names = _Names()
         self._root = [names.type_of(json.loads(text), "") for text in texts][-1]
         self._is_bytes = has_id and isinstance(self._root, types.BytesType) and self._root.size is None
-        self._is_strict = is_strict
         self._is_avro_json = self._checks_precision = False
 
     def within_precision(self) -> AvroCodec:
@@ -51,7 +49,7 @@ class AvroCodec:
 
     def _read(self, payload: bytes, *, exact: bool) -> Any:
         data = zigzag(len(payload)) + payload if self._is_bytes else payload
-        reader = AvroReader(data, exact=exact, is_strict=self._is_strict, is_avro_json=self._is_avro_json)
+        reader = AvroReader(data, exact=exact, is_avro_json=self._is_avro_json)
         reader.checks_precision = self._checks_precision
         try:
             document = self._root.read(reader)

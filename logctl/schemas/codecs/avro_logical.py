@@ -51,6 +51,12 @@ def annotated(base: TypeCodec, schema: Mapping[str, Any]) -> TypeCodec:
     return base
 
 
+def _invalid(what: str, value: Any) -> DataMisfit:
+    """Return the error for a value that a stored record may have, although its logical type forbids the value."""
+    advice = "to copy such a value unchanged, give --avro-json to `record consume` and `record produce`"
+    return DataMisfit(f"{expected(what, value).reason}; {advice}")
+
+
 class _UuidType(StringType):
     def write(self, writer: AvroWriter, value: Any) -> None:
         data = codec.utf8(value)
@@ -58,7 +64,7 @@ class _UuidType(StringType):
             if not writer.has_base_types:
                 UUID(value)
         except ValueError:
-            raise expected("a UUID", value) from None
+            raise _invalid("a UUID", value) from None
         writer.sized(data)
 
 
@@ -103,7 +109,7 @@ class _DecimalType(TypeCodec):
         if zeros < 0:
             raise expected(f"a decimal with at most {self._scale} digits after the point", value)
         if len(significant) + zeros > self._precision:
-            raise expected(f"a decimal with at most {self._precision - self._scale} digits before the point", value)
+            raise _invalid(f"a decimal with at most {self._precision - self._scale} digits before the point", value)
         return int("-" * sign + significant + "0" * zeros)
 
     def has_kind(self, value: Any) -> bool:

@@ -55,12 +55,10 @@ class _Walk:
 class AvroReader(_Walk):
     """`exact`: the document is reversible. Otherwise bytes are text or hexadecimal, and unions name no branch.
 
-    `is_strict`: refuse invalid UTF-8, booleans above 1 and repeated map keys. Java's reader accepts these, but for
-    a schema from a file they are the evidence of a wrong schema."""
+    Invalid UTF-8, booleans above 1 and repeated map keys are refused. Java reads these, but loses data."""
 
-    def __init__(self, data: bytes, *, exact: bool, is_strict: bool, is_avro_json: bool) -> None:
+    def __init__(self, data: bytes, *, exact: bool, is_avro_json: bool) -> None:
         super().__init__(min(_COST_MAX, _COST_MIN + _COST_PER_BYTE * len(data)), is_avro_json)
-        self.is_strict = is_strict
         self.checks_precision = False
         self.data = data
         self.position = 0
@@ -78,7 +76,7 @@ class AvroReader(_Walk):
 
     def string(self) -> str:
         try:
-            return self.take(self.long()).decode(errors="strict" if self.is_strict else "replace")
+            return self.take(self.long()).decode()
         except UnicodeDecodeError:
             raise DataMisfit("an Avro string is not valid UTF-8") from None
 
@@ -159,7 +157,7 @@ class BooleanType(TypeCodec):
 
     def read(self, reader: AvroReader) -> bool:
         byte = reader.take(1)[0]
-        if byte > 1 and reader.is_strict:
+        if byte > 1:
             raise DataMisfit("the byte of an Avro boolean is neither 0 nor 1")
         return byte == 1
 
@@ -353,7 +351,7 @@ class MapType(TypeCodec):
         found: dict[str, Any] = {}
         for _ in reader.items():
             key = reader.string()
-            if key in found and reader.exact and reader.is_strict:
+            if key in found and reader.exact:
                 raise DataMisfit("the Avro map has a duplicate key").within(key)
             found[key] = _read(self._values, reader, key)
         reader.leave()

@@ -19,7 +19,6 @@ from fractions import Fraction
 from typing import Any, Final
 
 from logctl.common.files import exact_json
-from logctl.common.files.json_text import refuse_constant
 from logctl.schemas.codecs.codec import DataMisfit, DecodedData, shortened
 from logctl.schemas.formats import JSON, Schema, parse
 from logctl.schemas.schema import all_references
@@ -35,15 +34,9 @@ class JsonCodec:
         self._schema = schema
 
     def decode(self, payload: bytes) -> DecodedData:
-        """The document is not validated, as by Confluent's deserializer for Java, and of a name that is given twice the
-        last value counts."""
+        """The document is not validated, as by Confluent's deserializer for Java."""
         try:
-            document = json.loads(
-                payload.decode(),
-                parse_int=exact_json.Number,
-                parse_float=exact_json.Number,
-                parse_constant=refuse_constant,
-            )
+            document = exact_json.loads(payload.decode())
         except ValueError as error:
             raise ValueError(f"the record data is not JSON: {error}") from None
         _check_nesting(document)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -29,12 +30,13 @@ class FileMessages:
     without those it is the file's first. `has_indexes`: the payloads begin with message indexes."""
 
     def __init__(self, file: Any, name: str, *, has_indexes: bool) -> None:
-        self._chosen, self._has_indexes = "", has_indexes
+        self.chosen, self._has_indexes, self._is_named = "", has_indexes, bool(name)
+        self._plain_codec = cache(partial(ProtobufCodec, file))
         if name or not has_indexes:
-            self._chosen = ProtobufCodec(file).message_named(name)
-            self._class = message_factory.GetMessageClass(file.pool.FindMessageTypeByName(self._chosen))
-        only = "" if has_indexes else self._chosen
-        self._codec = ProtobufCodec(file, only, is_local=True, expected=self._chosen)
+            self.chosen = ProtobufCodec(file).message_named(name)
+            self._class = message_factory.GetMessageClass(file.pool.FindMessageTypeByName(self.chosen))
+        only = "" if has_indexes else self.chosen
+        self._codec = ProtobufCodec(file, only, is_local=True, expected=self.chosen)
         self._advice = "" if name or has_indexes or len(file.message_types_by_name) == 1 else f"; {_CHOICE}"
 
     def decode(self, payload: bytes) -> DecodedData:
@@ -58,7 +60,13 @@ class FileMessages:
         return document
 
     def encode(self, document: Any, message: str = "") -> bytes:
-        return self._codec.encode(document, self._chosen or message)
+        """`message` counts unless the location named a message."""
+        if message and not (self._is_named or self._has_indexes):
+            return self._plain_codec(self._codec.message_named(message)).encode(document)
+        return self._codec.encode(document, self.chosen or message)
+
+    def message_types(self) -> list[Any]:
+        return self._codec.message_types()
 
     def indexed_class(self, payload: bytes) -> tuple[Any, int]:
         """Return the class of the payload's message, and the position of that message."""
@@ -66,8 +74,8 @@ class FileMessages:
             return self._class, 0
         message_class, position = self._codec.indexed_class(payload)
         name = message_class.DESCRIPTOR.full_name
-        if self._chosen not in ("", name):
-            raise ValueError(f"the record's message index selects the Protobuf message {name}, not {self._chosen}")
+        if self.chosen not in ("", name):
+            raise ValueError(f"the record's message index selects the Protobuf message {name}, not {self.chosen}")
         return message_class, position
 
 

@@ -49,6 +49,10 @@ class ProtobufCodec:
         known = shortened(", ".join(found or self._indexes), 300) or "none"
         raise ValueError(f"the Protobuf schema {problem} {shortened(name)}; choose from: {known}")
 
+    def message_types(self) -> list[Any]:
+        """Return the descriptors of the messages that indexes can select, in the order of the file."""
+        return [self._pool.FindMessageTypeByName(name) for name in self._indexes]
+
     def decode(self, payload: bytes) -> DecodedData:
         message, document = self._parsed(payload)
         size = len(message.SerializePartialToString())

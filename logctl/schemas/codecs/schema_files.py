@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 
 from logctl.common.errors import UsageError
 from logctl.common.files.text import decoded, read_bytes
-from logctl.schemas.codecs.codec import Codec
+from logctl.schemas.codecs.codec import Codec, RegisteredCodec
+from logctl.schemas.codecs.outlines import avro_outline, protobuf_outline, registered_outline
 from logctl.schemas.formats import AVRO, PROTOBUF, parse
 from logctl.schemas.schema import require_library
 
@@ -17,13 +18,21 @@ _AVRO_START = re.compile(rb'(?:\xef\xbb\xbf)?\s*+(?:(?://[^\n]*+|/\*(?s:.*?)\*/)
 
 
 class FileCodecs(NamedTuple):
-    """`plain` is for data without a prefix, `after_id` for the bytes that follow a schema id. `schema`: as parsed,
-    for Avro."""
+    """`plain` is for data without a prefix, `after_id` for the bytes that follow a schema id. `message`: the Protobuf
+    message of data without a prefix. `schema`: as parsed, for Avro."""
 
     schema_type: str
     plain: Codec
     after_id: Codec
+    outline: list[Any]
+    message: str = ""
     schema: Any = None
+
+    def is_schema_of(self, registered: RegisteredCodec) -> bool:
+        return self.outline == registered_outline(registered)
+
+    def reads_like(self, other: FileCodecs | None) -> bool:
+        return other is not None and (self.outline, self.message) == (other.outline, other.message)
 
 
 def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
@@ -37,9 +46,9 @@ def codecs_of_file(location: str, proto_path: Sequence[str] = ()) -> FileCodecs:
             return _protobuf(path, data, message, proto_path)
         if message:
             raise ValueError(f"the message name {message} applies only to Protobuf schemas")
-        schema = parse(AVRO, decoded(data, path), existing=True)
-        plain, after_id = (AvroCodec([schema.text], has_id=has_id, is_strict=True) for has_id in (False, True))
-        return FileCodecs(AVRO, plain, after_id, schema)
+        schema: Any = parse(AVRO, decoded(data, path), existing=True)
+        plain, after_id = (AvroCodec([schema.text], has_id=has_id) for has_id in (False, True))
+        return FileCodecs(AVRO, plain, after_id, avro_outline(schema.root), schema=schema)
     except (ValueError, UsageError, RecursionError) as error:
         raise UsageError(f"the schema {path} cannot be used: {error}") from None
 
@@ -52,4 +61,4 @@ def _protobuf(path: str, data: bytes, message: str, proto_path: Sequence[str]) -
     if not file.message_types_by_name:
         raise ValueError("the schema defines no Protobuf message")
     plain, after_id = (FileMessages(file, message, has_indexes=has_indexes) for has_indexes in (False, True))
-    return FileCodecs(PROTOBUF, plain, after_id)
+    return FileCodecs(PROTOBUF, plain, after_id, protobuf_outline(plain), plain.chosen)

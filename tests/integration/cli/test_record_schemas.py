@@ -239,7 +239,7 @@ def test_masks_match_a_protobuf_field_by_either_name(record, registry, topic, ru
 )
 def test_invalid_empty_lines_at_the_end_are_ignored(record, registry, topic, flags, text):
     registry.register(f"{topic}-value", NUMBER)
-    assert record("produce", topic, *flags, stdin=f"{text}\n\n\n").code == 0
+    assert record("produce", topic, *flags, stdin=f"{text}\n\n \t\n\n").code == 0
     assert record("produce", topic, "--encode", "-Z", "", stdin="\n").code == 0
     assert [value is None for _, value in read_bytes(record, topic)] == [False, True]
 
@@ -262,6 +262,101 @@ def test_a_proto_file_needs_no_registry(logctl, topic, tmp_path):
     assert record("consume", topic, *flags, "--format", "%k %s") == (0, '{"id":"k"} {"n":7}', "")
     wrong = record("consume", topic, "--schema-file", str(file))
     assert (wrong.code, "FILE:MESSAGE" in wrong.err) == (4, True)
+
+
+@pytest.fixture
+def schema_files(tmp_path, monkeypatch):
+    """Each 'other' file gives the field `card` of the 'own' file another name."""
+    monkeypatch.chdir(tmp_path)
+    for name, fields in (("own", ("card", "memo")), ("other", ("memo", "card"))):
+        typed = [{"name": field, "type": "string"} for field in fields]
+        Path(f"{name}.avsc").write_text(json.dumps({"type": "record", "name": "Pay", "fields": typed}))
+        pay = "message Pay {{ string {} = 1; string {} = 2; }}".format(*fields)
+        Path(f"{name}.proto").write_text(f'syntax = "proto3"; {pay} message Refund {{ string card = 3; }}')
+
+
+def register_own(registry, topic, extension):
+    schema = {"schemaType": {"avsc": "AVRO", "proto": "PROTOBUF"}[extension]}
+    schema["schema"] = Path(f"own.{extension}").read_text()
+    return str(registry.call("POST", f"/subjects/{topic}-value/versions", schema)["id"])
+
+
+PAYMENT = '{"card":"4111","memo":"m"}\n'
+
+
+@pytest.mark.parametrize("extension", ["avsc", "proto"])
+def test_another_schema_file_does_not_reveal_a_masked_field(record, registry, topic, schema_files, extension):
+    own, other, masked = f"own.{extension}", f"other.{extension}", PAYMENT.replace("4111", "***")
+    register_own(registry, topic, extension)
+    assert record("produce", topic, "--encode", stdin=PAYMENT).code == 0
+    assert record("produce", topic, "--schema-file", own, stdin=PAYMENT).code == 0
+    Path("rules").write_text("logctl.mask=$.card\n")
+    Path("both").write_text(f"logctl.mask=$.card\nlogctl.schema.location={own}\n")
+
+    def read(properties, offset, *flags):
+        return record("consume", topic, "--command-config", properties, "--from", offset, "-n", "1", *flags)[:2]
+
+    assert read("rules", "0", "--schema-file", own) == read("both", "1", "--schema-file", own) == (0, masked)
+    for properties, offset in (("rules", "0"), ("rules", "1"), ("both", "1")):
+        assert read(properties, offset, "--schema-file", other) == (2, "")
+    assert read("both", "1", "-X", f"logctl.schema.location={other}") == (2, "")
+
+
+def test_an_avro_file_is_compared_with_the_schema_of_the_id(logctl, record, registry, topic, schema_files):
+    register_own(registry, topic, "avsc")
+    for place in ("prefix", "prefix", "header"):
+        assert record("produce", topic, "--encode", "--schema-id-in", place, stdin=PAYMENT).code == 0
+    assert record("consume", topic, "--schema-file", "own.avsc") == (0, PAYMENT * 3, "")
+    other = record("consume", topic, "--schema-file", "other.avsc")
+    assert (other.code, other.out, other.err.count("other.avsc")) == (0, PAYMENT * 3, 1)
+    for flags in (
+        ("--schema-file", "own.avsc"),
+        ("--decode", "-X", "logctl.schema.location=own.avsc"),
+        ("--schema-file", "own.avsc", "--registry", f"http://127.0.0.1:{free_port()}"),
+    ):
+        unchecked = logctl("record", "consume", topic, *flags)
+        assert (unchecked.code, unchecked.out, unchecked.err.count("not checked")) == (0, PAYMENT * 3, 1)
+
+
+@pytest.mark.parametrize("extension", ["avsc", "proto"])
+def test_a_file_must_be_the_schema_of_the_written_id(logctl, record, registry, topic, schema_files, extension):
+    flags = "produce", topic, "--schema-id", register_own(registry, topic, extension), "--schema-file"
+    assert record(*flags, f"other.{extension}", stdin=PAYMENT).code == 2
+    checked = record(*flags, f"own.{extension}", stdin=PAYMENT)
+    unchecked = logctl("record", *flags, f"own.{extension}", stdin=PAYMENT)
+    assert (checked.err.count("not checked"), unchecked.err.count("not checked")) == (0, 1)
+    assert record("consume", topic, "--decode").out == PAYMENT * 2
+
+
+def test_json_records_without_an_id_keep_their_message_and_need_a_schema(record, registry, topic, schema_files):
+    schema_id, file = register_own(registry, topic, "proto"), ("--schema-file", "own.proto")
+    assert record("produce", topic, "--message", "Refund", stdin='{"card":"4111"}').code == 0
+    mask = "-X", "logctl.mask=$.card"
+    lines = [record("consume", topic, "-o", "json", *flags).out for flags in (file, ("--decode", *mask), mask)]
+    assert [record("produce", topic, "--json", stdin=line).code for line in lines] == [2, 2, 2]
+    assert record("produce", topic, "--json", *file, "--schema-id", schema_id, stdin=lines[0]).code == 0
+    assert record("produce", topic, "--json", *file, stdin=lines[0]).code == 0
+    assert record("produce", topic, "--json", "--encode", stdin=lines[1]).code == 0
+    first, *copies = (value for _, value in read_bytes(record, topic))
+    assert copies == [first, first[7:], first[:7] + b"\x1a\3***"]
+
+
+def test_a_null_that_a_file_decoded_is_no_tombstone(record, topic, tmp_path):
+    (tmp_path / "n.avsc").write_text('["null","int"]')
+    file = "--schema-file", str(tmp_path / "n.avsc")
+    write_bytes(record, topic, (None, b"\0"), (None, None))
+    assert record("produce", topic, "--json", *file, stdin=record("consume", topic, *file, "-o", "json").out).code == 0
+    assert read_bytes(record, topic) == [(None, b"\0"), (None, None)] * 2
+
+
+def test_a_mask_keeps_the_branch_names_of_other_fields(record, registry, topic):
+    fields = [{"name": "card", "type": ["null", NUMBER]}, {"name": "m", "type": ["int", "long"]}]
+    registry.register(f"{topic}-value", {"type": "record", "name": "T", "fields": fields})
+    assert record("produce", topic, "--encode", stdin='{"card":{"n":4111},"m":{"long":5}}').code == 0
+    read = partial(record, "consume", topic, "--decode", "-X", "logctl.mask=$.card.n")
+    assert read().out == '{"card":{"n":"***"},"m":{"long":5}}\n'
+    assert read("--avro-json").out == '{"card":{"R":{"n":"***"}},"m":{"long":5}}\n'
+    assert json.loads(read("--avro-json", "-o", "json").out)["value_encoding"] == "avro-json"
 
 
 JAVA = json.loads(Path(__file__).with_name("id_headers_of_java.json").read_text())

@@ -268,8 +268,7 @@ def test_thousands_of_avro_records_are_read_beside_an_odd_one(database, client, 
     values = [usual] * 3000 + [None, {"version": other, "damaged": usual[:-1], "text": usual[:-1] + b"\xff"}.get(odd)]
     relation = relation_of({"A": "BIGINT", "B": "VARCHAR"}, value_format="AVRO")
     rows, unreadable = decoded(database, relation, values, schemas=schemas, select="count(A), count(B), count(*)")
-    counts = {"none": (3000, 3000, 3002), "version": (3001, 3000, 3002), "text": (3001, 3001, 3002)}
-    expected = counts.get(odd, (3000, 3000, 3001))  # as in Java, a byte that is not UTF-8 is read as U+FFFD
+    expected = {"none": (3000, 3000, 3002), "version": (3001, 3000, 3002)}.get(odd, (3000, 3000, 3001))
     assert (rows, unreadable.count) == ([expected], 3002 - expected[2])
 
 

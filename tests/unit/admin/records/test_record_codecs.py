@@ -107,6 +107,8 @@ def test_avro_is_printed_so_that_the_same_bytes_are_written_again(schema, stored
         (["string", MONEY], '{"bytes":"09"}', "--avro-json"),
         (["null", "bytes"], '{"bytes":"test"}', "--avro-json"),
         (logical("string", "uuid"), '""', "$.v: expected a UUID"),
+        (logical("string", "uuid"), '"x"', "--avro-json"),
+        (MONEY, "1e30", "--avro-json"),
         (["null", "int"], '"x"', '$.v: "x" fits no branch of the union [null, int]'),
         (LIST, '{"next":' * 150 + "null" + "}" * 150, "nested more than 100 levels deep"),
     ],
@@ -127,6 +129,20 @@ def test_avro_that_does_not_fit_names_the_field(schema, text, message):
 )
 def test_logical_types_are_not_validated_when_read(schema, stored, text):
     assert decode(avro(schema), stored) == f'{{"v":{text}}}'
+
+
+@pytest.mark.parametrize(
+    ("codec", "payload", "message"),
+    [
+        (avro("string"), b"\4a\xff", "not valid UTF-8"),
+        (avro("boolean"), b"\2", "neither 0 nor 1"),
+        (avro({"type": "map", "values": "int"}), b"\4\2k\2\2k\4\0", "duplicate key"),
+        (json_codec.JsonCodec(parse("JSON", "{}")), b'{"k":1,"k":2}', "not JSON"),
+    ],
+)
+def test_data_that_java_reads_with_loss_is_undecodable(codec, payload, message):
+    with pytest.raises(ValueError, match=message):
+        codec.decode(payload)
 
 
 def test_sql_is_told_of_a_decimal_that_its_column_cannot_hold():
@@ -275,7 +291,6 @@ def test_json_keeps_its_digits_and_names_the_field():
     codec = json_schema({"properties": {"sums": {"items": {"type": "number", "multipleOf": 0.01}}}})
     text = '{"sums":[19.99,0.10,123456789012345678901234567890.01]}'
     assert decode(codec, encode(codec, text)) == text
-    assert decode(codec, b'{"a":1,"a":2}') == '{"a":2}'
     with pytest.raises(ValueError, match=r"field \$\.sums\[1\]: .*multiple of 0\.01"):
         encode(codec, '{"sums":[1,0.001]}')
 

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from logctl.admin.contexts.record_settings import RecordSettings
 from logctl.admin.records.encoding import EncodingStyle, PayloadEncoder, SchemaChoice
 from logctl.admin.records.record_view import record_view
 from logctl.admin.records.schemas import RecordSchemas
@@ -91,12 +92,15 @@ def test_keys_have_a_schema_of_their_own_for_masks():
     assert (masked.key, json.loads(masked.value)["n"]) == (b'{"id":"***"}', "***")
 
 
+def test_a_flag_cannot_replace_the_schema_of_saved_field_rules():
+    saved = RecordSettings(("$.n",), "shop/order.proto:Order", "", ("include",))
+    assert record_view(*saved._replace(schema_file="./shop/order.proto:shop.Order", overridden=(saved,))).masked
+    for earlier in (saved, RecordSettings(("$.n",))):
+        with pytest.raises(UsageError, match=r"line\.proto"):
+            record_view(*saved._replace(schema_file="shop/line.proto", overridden=(earlier,)))
+    assert record_view(("header:a",), "shop/line.proto", overridden=(RecordSettings(("header:a",)),)).masked
+
+
 def test_an_avro_file_may_have_comments_and_the_names_of_other_registries(tmp_path):
     (tmp_path / "state.avsc").write_text('/* Licence */ // v1\n{"type": "enum", "name": "S", "symbols": ["a-b"]}')
     assert "a-b" in repr(RecordSchemas("state.avsc").decode(b"\0"))
-
-
-def test_avro_without_a_schema_id_must_fit_strictly(tmp_path):
-    (tmp_path / "text.avsc").write_text('"string"')
-    with pytest.raises(ValueError, match="not valid UTF-8"):
-        RecordSchemas("text.avsc").decode(b"\2\xff")

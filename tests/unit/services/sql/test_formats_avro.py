@@ -98,7 +98,7 @@ def test_a_flat_schema_is_read_a_field_at_a_time_as_with_the_codec():
     schema = {"type": "record", "name": "R", "fields": fields}
     root, (_, general) = parse("AVRO", json.dumps(schema)).root, readers(schema)
     assert is_flat(root)
-    payloads, strict = [], AvroCodec([json.dumps(schema)], is_strict=True)
+    payloads, strict = [], AvroCodec([json.dumps(schema)])
     for number in range(600):
         value = {f"f{index}": chance.choice(values) for index, (_, values) in enumerate(leaves)}
         fastavro.schemaless_writer(buffer := io.BytesIO(), schema, value)
