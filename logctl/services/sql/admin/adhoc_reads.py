@@ -214,6 +214,7 @@ class AdhocReads:
             for chunk in chunks:
                 for part in parts.file_parts:
                     chunk = self._files.with_ids(chunk, part) if getattr(parts, f"{part}s") else chunk
+                self.notices |= self._files.notices
                 if self._masked is None:
                     yield MaskedChunk(chunk, None)
                 else:

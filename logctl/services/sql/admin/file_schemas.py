@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.contexts.record_settings import RecordSettings
+from logctl.admin.records.schemas import unchecked_id
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.services.sql.model.formats.json_rewriting import is_json
@@ -30,7 +31,13 @@ class FileSchemas:
         key_file = settings.key_schema_file or (settings.schema_file if masks_keys else "")
         self.locations = {part: file for part, file in (("key", key_file), ("value", settings.schema_file)) if file}
         self.codecs: dict[int, RegisteredCodec] = {}
+        self.notices: dict[str, None] = {}
+        """An ordered set."""
         self._registry = registry
+        if self.locations and settings.overridden:
+            from logctl.admin.records.record_view import record_view
+
+            record_view(*settings)  # refuses a file that could rename masked fields
         for part, location in self.locations.items():
             from logctl.schemas.codecs.schema_files import codecs_of_file
 
@@ -47,12 +54,18 @@ class FileSchemas:
 
     def with_ids(self, chunk: RecordChunk, part: str) -> RecordChunk:
         """Return the chunk with the file's ids in front of the payloads of this part."""
-        payloads, plain = getattr(chunk, f"{part}s").to_list(), FILE_PREFIXES[part][0]
+        payloads, (plain, after_id) = getattr(chunk, f"{part}s").to_list(), FILE_PREFIXES[part]
         for row, forms in self._candidates(chunk, payloads, part):
             is_certain = len(forms) == 1 and forms[0].startswith(plain)
             payloads[row] = forms[0] if is_certain else next(filter(self._decodes, forms), payloads[row])
+            if not is_certain and payloads[row] == forms[-1] and forms[-1].startswith(after_id):
+                self._note_unchecked(part)
         column = BinaryColumn.from_list(payloads)
         return chunk._replace(keys=column) if part == "key" else chunk._replace(values=column)
+
+    def _note_unchecked(self, part: str) -> None:
+        if self.codecs[int.from_bytes(FILE_PREFIXES[part][1])].schema_type == "AVRO":
+            self.notices[unchecked_id(self.locations[part], "no schema registry has given its schema")] = None
 
     def _candidates(
         self, chunk: RecordChunk, payloads: list[bytes | None], part: str

@@ -187,6 +187,17 @@ def test_a_file_changes_no_other_topic(target, tmp_path, topic, masks):
     assert answered(with_file(target, tmp_path), text, *masks) == answered(target, text, *masks)
 
 
+def test_a_flag_s_file_is_refused_under_saved_field_rules(target, tmp_path):
+    (tmp_path / "rules").write_text("logctl.mask=$.memo\n")
+    with pytest.raises(UsageError, match=r"order\.proto"):
+        answered(with_file(target, tmp_path)._replace(command_config=str(tmp_path / "rules")), "SELECT * FROM bare")
+
+
+def test_an_avro_file_for_an_unchecked_id_has_a_notice(target, tmp_path):
+    rows, [notice], _ = answered(with_file(target, tmp_path, "order.avsc", has_registry=False), "SELECT id FROM headed")
+    assert (rows, "order.avsc" in notice) == ([(0,)], True)
+
+
 def test_a_file_that_is_not_used_is_named(target, tmp_path):
     [notice] = answered(with_file(target, tmp_path), "SELECT * FROM rarely")[1]
     assert "fits only 1 of 3" in notice
