@@ -28,7 +28,7 @@ class RecordView(NamedTuple):
         if not self.schemas.has_registry:
             with suppress(AmbiguousService, LocalServiceDown):  # records can be shown without their schemas
                 registry = find_service(session, KINDS["registry"])
-                self.schemas.use_registry(registry, session.timeout_s)
+                self.schemas.use_registry(registry, session.timeout_s, session.front_end.warn)
         return self
 
 

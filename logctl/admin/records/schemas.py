@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 from uuid import UUID
 
@@ -66,6 +66,7 @@ class RecordSchemas:
         self._has_key_file = bool(key_file)
         self._service: JsonService | None = None
         self._timeout_s = 0.0
+        self._warn: Callable[[str], None] = lambda sentence: None
         self._known: dict[int, RegisteredCodec] = {}
         self._ids: dict[UUID, int] = {}
         self._guids: dict[int, UUID | None] = {}
@@ -73,10 +74,14 @@ class RecordSchemas:
         """By id or guid; None for an error of the whole registry."""
         self._lock = threading.Lock()
 
-    def use_registry(self, service: JsonService | None, timeout_s: float) -> None:
-        """Keeps a copy of the service, which outlives its session and holds no connection between requests."""
+    def use_registry(
+        self, service: JsonService | None, timeout_s: float, warn: Callable[[str], None] = lambda sentence: None
+    ) -> None:
+        """Keeps a copy of the service, which outlives its session and holds no connection between requests. `warn` is
+        told once of each message type that clients misread under a schema id."""
         if service is not None and self._service is None:
             service.close()
+            self._warn = cache(warn)
             self._timeout_s, self._service = timeout_s, copy.copy(service)
 
     @property
@@ -156,7 +161,9 @@ class RecordSchemas:
 
     def of_id(self, schema_id: int) -> RegisteredCodec:
         """Raises UnusableSchema, and the errors of the registry's client."""
-        return self._known.get(schema_id) or self._fetched(self._known, schema_id, _of_id)
+        return self._known.get(schema_id) or self._fetched(
+            self._known, schema_id, lambda registry, key: self._watched(_of_id(registry, key))
+        )
 
     def id_of(self, schema: int | UUID) -> int:
         """Return the id of an id or a guid. Raises as `of_id`."""
@@ -190,12 +197,21 @@ class RecordSchemas:
     def of_subject(self, subject: str, version: int | None = None) -> RegisteredCodec:
         """The latest version by default. Raises as `of_id`."""
         with self._lock:
-            return self._ask(lambda registry: _of_subject(registry, subject, version))
+            return self._ask(lambda registry: self._watched(_of_subject(registry, subject, version)))
 
     def register(self, subject: str, source: SchemaSource) -> RegisteredCodec:
         """Add the schema to the subject, unless the subject has it. Raises as `of_id`."""
         with self._lock:
             return self._ask(lambda registry: compile_codec(registry, registry.register(subject, source), source))
+
+    def _watched(self, registered: RegisteredCodec) -> RegisteredCodec:
+        """Returns the codec, which now warns of ambiguous message indexes."""
+        if registered.schema.ambiguity:
+            lead = f"schema id {registered.id} is from an earlier release of logctl, and has ambiguous message indexes"
+            remedy = "`logctl service registry run --dry-run` shows the remedy"
+            codec: Any = registered.codec
+            codec.warn_of(registered.schema.java_messages, lambda effect: self._warn(f"{lead}: {effect}; {remedy}"))
+        return registered
 
     def _ask(self, request: Callable[[SchemaRegistryClient], _Found]) -> _Found:
         from logctl.schemas.registry_client import SchemaRegistryClient

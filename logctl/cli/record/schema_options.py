@@ -203,7 +203,7 @@ def record_encoder(
         from logctl.services.registry.plugin import REGISTRY
 
         found = RecordSchemas()
-        found.use_registry(service_of(session.renewed(), REGISTRY), session.timeout_s)
+        found.use_registry(service_of(session.renewed(), REGISTRY), session.timeout_s, session.front_end.warn)
         return found
 
     choices = {flags.part: flags.choice(topic) for flags in parts}

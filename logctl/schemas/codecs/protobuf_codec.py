@@ -5,7 +5,7 @@ Behind the schema id stand the indexes of the message in its file, from the oute
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from google.protobuf import descriptor_pb2, json_format, message_factory
@@ -13,29 +13,40 @@ from google.protobuf.message import EncodeError
 
 from logctl.schemas.codecs.codec import DEPTH_MAX, DecodedData, ProtobufDocument, read_zigzag, shortened, zigzag
 from logctl.schemas.codecs.protobuf_fields import checked_message
+from logctl.schemas.protobuf.descriptors import impliable, only_import, package_scope
 
 _NAME_CHARACTERS_MAX: Final = 256
 """Two bytes of a record can stand for a name, so its length bounds the size of the document."""
-_AMBIGUITY: Final = "only the registered schema tells whether the entry types of maps count; use the schema registry"
+_AMBIGUITY: Final = (
+    "only the registered schema tells whether the types of maps and groups count; use the schema registry"
+)
 
 
 class ProtobufCodec:
     """`file`: the descriptor of the schema. `only`: the name of the message of all payloads, which then have no
-    indexes. `is_local`: the file is not the registered schema, so it is unknown whether indexes count the entry types
-    of maps; `expected` is then the message that a reader prefers."""
+    indexes. `is_local`: the file is not the registered schema, so it is unknown whether indexes count the types that
+    maps and groups imply; `expected` is then the message that a reader prefers."""
 
     def __init__(self, file: Any, only: str = "", *, is_local: bool = False, expected: str = "") -> None:
         self._is_local = is_local
+        self._java_messages: Mapping[tuple[int, ...], str] = {}
+        self._warn: Callable[[str], None] = lambda sentence: None
         self._expected = expected
         self._pool = file.pool
         self._only = only
         files = _with_imports(file)
         self._has_any = "google/protobuf/any.proto" in files
-        self._file = _indexed_file(files, file.name)
+        self._file = files[only_import(files[file.name]) or file.name]
+        self._implied = impliable(self._file) if is_local else set()
         self._field_names = _field_names(self._pool, files)
         self._indexes = dict(_messages(self._file.package, self._file.message_type, ()))
         if max((len(name) for proto in files.values() for name in _names(proto)), default=0) > _NAME_CHARACTERS_MAX:
             raise ValueError(f"the Protobuf schema defines a name longer than {_NAME_CHARACTERS_MAX} characters")
+
+    def warn_of(self, java_messages: Mapping[tuple[int, ...], str], warn: Callable[[str], None]) -> None:
+        """Calls `warn` for each record that Java's clients read, or may have written, as another message.
+        `java_messages`: as in the ProtobufSchema."""
+        self._java_messages, self._warn = java_messages, warn
 
     def message_named(self, name: str) -> str:
         """The full name for a name that may lack its beginning; the first message for an empty name."""
@@ -82,8 +93,12 @@ class ProtobufCodec:
         if self._only:
             return data
         indexes = self._indexes[name]
-        if self._is_local and self._name_at(indexes, counts_entries=False) != name:
+        if self._is_local and self._name_at(indexes, counts_implied=False) != name:
             raise ValueError(f"the index of the Protobuf message {name} is unknown: {_AMBIGUITY}")
+        if other := self._java_messages.get(indexes):
+            self._warn(f"Java's clients will read these records of {name} as {other}")
+        elif name in self._java_messages.values():
+            self._warn(f"Java's clients will fail to read these records of {name}")
         return (b"\0" if indexes == (0,) else b"".join(map(zigzag, (len(indexes), *indexes)))) + data
 
     def indexed_class(self, payload: bytes) -> tuple[Any, int]:
@@ -123,34 +138,29 @@ class ProtobufCodec:
         for _ in range(count or 1):
             index, position = read_zigzag(payload, position) if count else (0, position)
             indexes.append(index)
-        name = self._name_at(indexes, counts_entries=True)
-        if self._is_local and (other := self._name_at(indexes, counts_entries=False)) not in ("", name):
+        name = self._name_at(indexes, counts_implied=True)
+        if self._is_local and (other := self._name_at(indexes, counts_implied=False)) not in ("", name):
             if name and self._expected not in (name, other):
                 raise ValueError(f"the record's message index selects {name} or {other}: {_AMBIGUITY}")
             name = name if name and name == self._expected else other
+        if other := self._java_messages.get(tuple(indexes)):
+            if not name:
+                raise ValueError(f"the record's message index is invalid for its schema id; Java means {other} by it")
+            self._warn(f"records that are decoded as {name} have the type {other} if a Java client wrote them")
         if not name:
             raise ValueError("the record refers to a Protobuf message that its schema does not define")
         return name, position
 
-    def _name_at(self, indexes: Sequence[int], counts_entries: bool) -> str:
+    def _name_at(self, indexes: Sequence[int], counts_implied: bool) -> str:
         """Returns the full name of the message with these indexes, or an empty string."""
-        names, messages = [self._file.package], self._file.message_type
+        scope, messages = package_scope(self._file), self._file.message_type
         for index in indexes:
-            if not counts_entries:
-                messages = [message for message in messages if not message.options.map_entry]
+            if not counts_implied:
+                messages = [message for message in messages if f"{scope}.{message.name}" not in self._implied]
             if not 0 <= index < len(messages) or messages[index].options.map_entry:
                 return ""
-            names.append(messages[index].name)
-            messages = messages[index].nested_type
-        return ".".join(filter(None, names))
-
-
-def _indexed_file(files: dict[str, Any], name: str) -> Any:
-    """Returns the file whose messages the indexes count. For Java, a schema that consists of one public import stands
-    for the imported file."""
-    file = files[name]
-    is_empty = not (file.message_type or file.enum_type or file.service or file.extension)
-    return files[file.dependency[0]] if is_empty and len(file.dependency) == len(file.public_dependency) == 1 else file
+            scope, messages = f"{scope}.{messages[index].name}", messages[index].nested_type
+        return scope[1:]
 
 
 def _with_imports(file: Any) -> dict[str, Any]:

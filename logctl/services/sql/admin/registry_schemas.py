@@ -107,7 +107,7 @@ class _RegistrySchemas:
         with self._lock:
             if not self._schemas.has_registry:
                 session = self._session.renewed()
-                self._schemas.use_registry(service_of(session, REGISTRY), session.timeout_s)
+                self._schemas.use_registry(service_of(session, REGISTRY), session.timeout_s, session.front_end.warn)
         return self._schemas
 
     def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:

@@ -16,10 +16,13 @@ from google.protobuf.message_factory import GetMessageClass
 from support.clusters.registry import running_registry
 from support.clusters.subjects import logctl
 
+from logctl.admin.records.encoding import PayloadEncoder, SchemaChoice
+from logctl.admin.records.schemas import RecordSchemas
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.codecs.schema_files import codecs_of_file
 from logctl.schemas.formats import parse
 from logctl.schemas.protobuf.descriptors import pool_of
+from logctl.security.http_json import JsonService
 
 RELEASED = json.loads((Path(__file__).parents[3] / "released/f93c5efa/protobuf.json").read_text())["cases"]
 MESSAGES = "message Created { string who = 1; } message Cancelled { string reason = 1; }"
@@ -184,6 +187,28 @@ def test_register_and_check_warn_of_an_id_with_ambiguous_indexes(registry, subje
     assert indexes_of_created(registry, post(registry, subject, TEXT)) == b"\4\0\0"
 
 
+def test_records_with_an_ambiguous_index_are_warned_of_once(registry, subject):
+    store_as_f93c5efa(registry, subject, 3000)
+    warnings, schemas = [], RecordSchemas()
+    schemas.use_registry(JsonService("the schema registry", [registry.url]), 60, warnings.append)
+    prefix = b"\0" + (3000).to_bytes(4)
+    assert [schemas.decode(prefix + indexes).message for indexes in (b"\0", b"\4\0\4")] == [
+        "shop.Outer",
+        "shop.Outer.Cancelled",
+    ]
+    PayloadEncoder(schemas, SchemaChoice(subject)).encode(b"{}")
+    assert warnings == []
+    for _ in range(2):
+        assert schemas.decode(prefix + b"\4\0\2").message == "shop.Outer.Created"
+        data = PayloadEncoder(schemas, SchemaChoice(subject, message="Cancelled")).encode(b"{}")
+        assert data == prefix + b"\4\0\4"
+    reading, writing = warnings
+    assert all(word in reading for word in ("3000", "shop.Outer.Created", "shop.Outer.Cancelled"))
+    assert all(word in writing for word in ("3000", "shop.Outer.Cancelled"))
+    with pytest.raises(ValueError, match=r"Java .* shop\.Outer\.Created"):
+        schemas.decode(prefix + b"\4\0\0")
+
+
 def test_the_text_of_java_finds_a_file_with_a_map_and_a_oneof_before_other_fields(registry, subject):
     oneof = "oneof kind { int32 a = 2; }"
     schema_id = post(registry, f"{subject}/versions", OUTER.format(f"{oneof} map<string, string> labels = 1;"))
@@ -227,14 +252,18 @@ def test_an_id_of_f93c5efa_keeps_its_meaning_and_its_clients(case):
         assert indexes_of_created(registry, 2) == indexes_of_created(registry, 1)
 
 
-def test_a_local_file_does_not_guess_whether_an_index_counts_map_entries(tmp_path):
+@pytest.mark.parametrize(
+    "text",
+    [TEXT, PROTO2.format("message Outer { optional group G = 1 {} message Created {} message Cancelled {} }")],
+    ids=["map", "group"],
+)
+def test_a_local_file_does_not_guess_whether_an_index_counts_implied_types(tmp_path, text):
     path = tmp_path / "outer.proto"
-    path.write_text(TEXT)
+    path.write_text(text)
     codec = codecs_of_file(str(path)).after_id
-    assert [codec.decode(indexes).message for indexes in (b"\4\0\0", b"\4\0\4")] == [
-        "shop.Outer.Created",
-        "shop.Outer.Cancelled",
-    ]
+    assert codec.decode(b"\4\0\4").message == "shop.Outer.Cancelled"
+    if text == TEXT:  # the index of a group's message could be meant too
+        assert codec.decode(b"\4\0\0").message == "shop.Outer.Created"
     with pytest.raises(ValueError, match=r"shop\.Outer\.Created or shop\.Outer\.Cancelled"):
         codec.decode(b"\4\0\2")
     with pytest.raises(ValueError, match=r"index of the Protobuf message shop\.Outer\.Created is unknown"):
