@@ -142,20 +142,39 @@ class SchemaRegistryClient:
     def pages(self, *, deleted: bool = False) -> Iterator[list[RegisteredVersion]]:
         """The versions of all subjects, in few requests. No page where the registry lacks the path, and a concurrent
         deletion can hide a version: `subjects` and `versions` are authoritative."""
+        return ([self._registered(entry) for entry in page] for page in self._pages(deleted=deleted))
+
+    def aliases(self) -> Iterator[tuple[str, str]]:
+        """Each alias with the subject that it stands for. Only Confluent's registry lists aliases."""
+        for page in self._pages(aliases=True, latestOnly=True):
+            self.deadline.renew()
+            yield from ((alias, entry["subject"]) for entry in page for alias in self._list(entry.get("aliases"), str))
+
+    def _pages(self, **query: object) -> Iterator[list[dict[str, Any]]]:
         seen: set[tuple[str, int]] = set()
         offset = 0
         while True:
             try:
-                found = self._call("GET", "/schemas", deleted=deleted, offset=offset, limit=_PAGE_SIZE)
+                entries = self._list(self._call("GET", "/schemas", **query, offset=offset, limit=_PAGE_SIZE), dict)
             except PathNotServed:
                 return
-            entries = [self._registered(entry) for entry in self._list(found, dict)]
-            page = [entry for entry in entries if (entry.subject, entry.version) not in seen]
+            keyed = {self._registered(entry)[:2]: entry for entry in entries}
+            page = [entry for key, entry in keyed.items() if key not in seen]
             if not page:  # also from a registry that ignores the offset
                 return
-            seen.update((entry.subject, entry.version) for entry in page)
+            seen.update(keyed)
             offset += len(entries)
             yield page
+
+    def highest_id(self, stored: RegisteredVersion | None) -> int | None:
+        """The highest id that the registry has given in the context of a stored version, also to a permanently deleted
+        schema; None if the registry does not tell. Only a logctl registry tells without a stored version."""
+        with suppress(AccessDenied, OperationFailed):
+            if stored is None:
+                return int(self._field(self._call("GET", "/v1/logctl/status", fetchMaxId=True), "maxId", int))
+            answer = self._call("GET", f"/schemas/ids/{stored.id}", subject=context_of(stored.subject), fetchMaxId=True)
+            return int(self._field(answer, "maxId", int))
+        return None
 
     def referring_ids(self, subject: str, version: int) -> list[int]:
         return self._list(self._find("GET", f"{_path(subject)}/versions/{version}/referencedby"), int)

@@ -14,16 +14,13 @@ from collections.abc import Collection, Iterable, Mapping
 from hashlib import sha256
 from typing import Final
 
-from logctl.admin.wording import listed
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.schemas.registry_client import (
     RegisteredVersion,
     SchemaRegistryClient,
-    SchemaSource,
     context_of,
 )
-from logctl.services.registry.admin.register import until_visible
-from logctl.services.registry.admin.settings import import_mode
+from logctl.services.registry.admin.highest_ids import ids_text, import_soft_deleted
 from logctl.services.registry.admin.subjects import versions_by_subject
 
 PLACEHOLDER_SUBJECT: Final = "_logctl_reserved_ids"
@@ -132,22 +129,11 @@ def lacks_import_mode(registry: SchemaRegistryClient) -> bool:
 
 def import_placeholder(target: SchemaRegistryClient, context: str, schema_id: int) -> None:
     """Raises the registry's refusal."""
-    subject = context + PLACEHOLDER_SUBJECT
     if schema_id + _DISTANCE > _MAX_ID:
         raise OperationFailed(f"too few schema ids are left above {schema_id:,}")
-    version = max(target.versions(subject, deleted=True), default=0) + 1
-    schema = SchemaSource("AVRO", f'{{"type":"record","name":"ReservedId{schema_id}","fields":[]}}')
-    with import_mode(target, subject, None):
-        given = target.import_version(RegisteredVersion(subject, version, schema_id, schema))
-    until_visible(target.deadline, lambda: version in target.versions(subject, deleted=True), f"subject {subject}")
-    target.delete(subject)
-    if given != schema_id:
-        raise OperationFailed(f"the target registry assigned schema id {given} instead of {schema_id}")
+    schema = f'{{"type":"record","name":"ReservedId{schema_id}","fields":[]}}'
+    import_soft_deleted(target, context + PLACEHOLDER_SUBJECT, schema_id, schema)
 
 
 def next_ids_text(placeholders: Mapping[str, int]) -> str:
-    """'100,001', or '100,001, 200,001 in context :.team:'."""
-    return listed(
-        f"{schema_id + 1:,}" + (context and f" in context {context}")
-        for context, schema_id in sorted(placeholders.items())
-    )
+    return ids_text({context: schema_id + 1 for context, schema_id in placeholders.items()})

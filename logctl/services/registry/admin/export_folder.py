@@ -22,7 +22,7 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, reason
 from logctl.schemas.compatibility import LEVELS
-from logctl.schemas.registry_client import RegisteredVersion, SchemaSource, check_subject
+from logctl.schemas.registry_client import RegisteredVersion, SchemaSource, check_subject, context_of
 from logctl.services.registry.admin.schema_files import EXTENSIONS
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, MODES
 
@@ -30,6 +30,7 @@ MANIFEST: Final = "registry.json"
 _FORMAT_FIELD: Final = "logctl_schema_export"
 _FORMAT: Final = 1
 _LEFT_OUT: Final = "settings_left_out"
+_HIGHEST_IDS: Final = "highest_ids"
 _NAME_CHARACTERS_MAX: Final = 120
 _HINT: Final = "`logctl schema export DIR` exports the registry's schemas to a folder"
 
@@ -47,11 +48,12 @@ class ExportedSubject(NamedTuple):
 
 class RegistryExport(NamedTuple):
     """`settings`: of the whole registry; None in an export of some subjects. `left_out`: the source's other settings,
-    each with its owners."""
+    each with its owners. `highest_ids`: by context, the highest id that the source has given, where that is known."""
 
     subjects: Sequence[ExportedSubject]
     settings: OwnSettings
     left_out: Mapping[str, Sequence[str]] = MappingProxyType({})
+    highest_ids: Mapping[str, int] = MappingProxyType({})
 
     def digest(self) -> str:
         digest = sha256(repr(self.settings).encode())
@@ -107,7 +109,8 @@ def write_export(folder: Path, export: RegistryExport) -> Iterator[ExportedSubje
     try:
         if not (folder / MANIFEST).exists():
             _write(folder / MANIFEST, json.dumps(manifest))
-        manifest |= {**export.settings, **({_LEFT_OUT: export.left_out} if export.left_out else {}), "subjects": []}
+        optional = {_LEFT_OUT: export.left_out, _HIGHEST_IDS: export.highest_ids}
+        manifest |= {**export.settings, **{name: value for name, value in optional.items() if value}, "subjects": []}
         for subject in export.subjects:
             entries = [_write_version(folder, names[subject.name], subject, entry) for entry in subject.versions]
             manifest["subjects"].append({"name": subject.name, **subject.settings, "versions": entries})
@@ -175,6 +178,7 @@ def read_export(folder: Path) -> RegistryExport:
     try:
         settings = _settings(manifest)
         left_out = {name: list(map(str, owners)) for name, owners in manifest.get(_LEFT_OUT, {}).items()}
+        highest_ids = _highest_ids(manifest.get(_HIGHEST_IDS, {}))
         for index, fields in enumerate(manifest["subjects"]):
             position = f"subjects[{index}]: "
             subject = _subject(folder, fields)
@@ -183,7 +187,14 @@ def read_export(folder: Path) -> RegistryExport:
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         problem = f"the field {error} is missing" if isinstance(error, KeyError) else str(error)
         raise UsageError(f"{where}: {position}{problem}", _HINT) from None
-    return RegistryExport(list(subjects.values()), settings, left_out)
+    return RegistryExport(list(subjects.values()), settings, left_out, highest_ids)
+
+
+def _highest_ids(ids: Mapping[str, Any]) -> Mapping[str, int]:
+    for context, schema_id in ids.items():
+        if context != context_of(context) or type(schema_id) is not int or not 0 <= schema_id < 2**31:
+            raise ValueError(f"{_HIGHEST_IDS}: {context!r}: {schema_id!r} is not a context with a schema id")
+    return ids
 
 
 def _manifest(folder: Path) -> dict[str, Any]:

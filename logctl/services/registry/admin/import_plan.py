@@ -7,7 +7,7 @@ names the folder and its digest, and keeps what an undo needs: the added version
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
@@ -34,6 +34,7 @@ from logctl.services.registry.admin.export_folder import (
     export_path,
     read_export,
 )
+from logctl.services.registry.admin.highest_ids import ids_text, plan_reservation
 from logctl.services.registry.admin.settings import (
     COMPATIBILITY,
     GLOBAL,
@@ -61,6 +62,7 @@ class RevertArguments(TypedDict):
     directory: str
     added: list[list[Any]]  # [subject, version, id]
     before: dict[str, Mapping[str, str]]  # the own settings of each subject to be changed
+    highest_ids: NotRequired[dict[str, int]]  # by context, the id that new ids must stay above
 
 
 class ImportArguments(RevertArguments):
@@ -95,6 +97,8 @@ class ExportComparison:
         self._loader = SchemaLoader(registry, self._exported)
         self._names = {subject.name for subject in export.subjects}
         self._by_id: dict[tuple[str, int], RegisteredVersion] = {}
+        self.unassigned: list[RegisteredVersion] = []
+        """A missing version for each id that no schema has in the registry."""
 
     def gap(self, subject: ExportedSubject) -> SubjectGap:
         try:
@@ -153,7 +157,9 @@ class ExportComparison:
         first = self._by_id.setdefault((context_of(entry.subject), entry.id), entry)
         if first is entry:
             holder = self._registry.schema(entry.id, subject=entry.subject)
-            if holder is not None and not self._is_same(holder, entry.source):
+            if holder is None:
+                self.unassigned.append(entry)
+            elif not self._is_same(holder, entry.source):
                 yield f"needs schema id {entry.id}, which another schema already has in the registry"
         elif not self._is_same(first.source, entry.source):
             yield f"and {first.subject}:{first.version} have different schemas with the same id {entry.id}"
@@ -183,6 +189,20 @@ class ExportComparison:
             return first.text == second.text or parse(first).normalized_text == parse(second).normalized_text
         except (InvalidSchema, MissingLibrary, MissingReference):
             return False
+
+
+def importable_subjects(registry: SchemaRegistryClient, export: RegistryExport) -> Sequence[ExportedSubject]:
+    """Return the subjects with modes that the registry accepts: logctl's has READONLY_OVERRIDE only as global mode."""
+    if not any(map(_has_override, export.subjects)) or not registry.is_logctl():
+        return export.subjects
+    return [
+        subject._replace(settings={**subject.settings, MODE: "READONLY"}) if _has_override(subject) else subject
+        for subject in export.subjects
+    ]
+
+
+def _has_override(subject: ExportedSubject) -> bool:
+    return subject.settings[MODE] == "READONLY_OVERRIDE"
 
 
 def refuse_conflicts(gaps: Iterable[SubjectGap], own: frozenset[VersionKey] = frozenset()) -> None:
@@ -252,9 +272,10 @@ class ImportSchemas(NamedTuple):
             for name, owners in export.left_out.items()
         ]
         session.deadline.renew()
-        comparison = ExportComparison(registry_of(session), export)
+        registry = registry_of(session)
+        comparison = ExportComparison(registry, export)
         with renewing_progress(session) as report:
-            for subject in export.subjects:
+            for subject in importable_subjects(registry, export):
                 gaps.append(comparison.gap(subject))
                 for entry in gaps[-1].missing:
                     warnings.append(comparison.parse_warning(entry))
@@ -268,7 +289,8 @@ class ImportSchemas(NamedTuple):
                 session.front_end.warn(sentence)
             raise
         open_gaps = [gap for gap in gaps if gap.missing or gap.new_settings]
-        return _ComparedImport(self._replace(directory=str(folder)), export, open_gaps, distinct if open_gaps else ())
+        ids, id_warnings = plan_reservation(registry, export, comparison.unassigned)
+        return _ComparedImport(self._replace(directory=str(folder)), export, open_gaps, (*distinct, *id_warnings), ids)
 
 
 class _ComparedImport(NamedTuple):
@@ -276,6 +298,7 @@ class _ComparedImport(NamedTuple):
     export: RegistryExport
     gaps: Sequence[SubjectGap]
     warnings: Sequence[str]
+    highest_ids: Mapping[str, int]
 
     def check(self) -> None:
         """The comparison has checked everything."""
@@ -286,7 +309,7 @@ class _ComparedImport(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         directory, found = self.request.directory, observed(snapshot, GLOBAL)
         changes, steps, warnings = [], [], list(self.warnings)
-        if self.gaps:
+        if self.gaps or self.highest_ids:
             changes.append(Change(Resource(IMPORT_KIND, directory), {}, {BY_STEP: True}))
             steps.append(self._step())
         wanted = {name: value for name, value in self.export.settings.items() if value and value != found[name]}
@@ -297,9 +320,18 @@ class _ComparedImport(NamedTuple):
                 refuse_mode(snapshot, None)
             changes.append(Change(GLOBAL, {name: found[name] for name in wanted}, wanted))
             steps += [setting_step(None, key, found[key], wanted[key], Risk.DISRUPTIVE, force=True) for key in wanted]
-        notes = () if steps else (f"the registry already has everything in the export folder {directory}",)
+        notes = (
+            self._mode_notes() if steps else (f"the registry already has everything in the export folder {directory}",)
+        )
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         return Plan(f"import {directory}", tuple(changes), tuple(steps), notes, tuple(warnings), wants=wants)
+
+    def _mode_notes(self) -> tuple[str, ...]:
+        overriding = {subject.name for subject in self.export.subjects if _has_override(subject)}
+        changed = {gap.subject.name for gap in self.gaps if gap.new_settings.get(MODE) == "READONLY"}
+        names = sorted(overriding & changed)
+        note = f"the mode READONLY_OVERRIDE of subject {listed(names)} is imported as READONLY, which protects it alike"
+        return (note,) if names else ()
 
     def _step(self) -> Step:
         directory, added = self.request.directory, import_order([entry for gap in self.gaps for entry in gap.missing])
@@ -310,6 +342,9 @@ class _ComparedImport(NamedTuple):
         }
         lines = [_gap_line(gap) for gap in self.gaps[:_SHOWN]]
         lines += [f"... and {counted(len(self.gaps) - len(lines), 'more subject')}"] * (len(self.gaps) > len(lines))
+        if self.highest_ids:
+            undoing["highest_ids"] = dict(self.highest_ids)
+            lines.append(f"~ new schemas get ids above {ids_text(self.highest_ids)}, the source's highest id")
         arguments: ImportArguments = {
             **undoing,
             "digest": self.export.digest(),
@@ -318,7 +353,9 @@ class _ComparedImport(NamedTuple):
         }
         size = f"{counted(len(self.gaps), 'subject')} with {counted(len(added), 'new version')}"
         back = f"permanently delete the {counted(len(added), 'schema version')} imported from the folder {directory}"
-        back += ", and restore the subjects' previous settings"
+        back += ", and restore the subjects' previous settings" + "; the reserved ids stay unused" * bool(
+            self.highest_ids
+        )
         undo = Undo(f"{IMPORT_KIND}.revert", back, undoing, Risk.DESTRUCTIVE)
         is_override = any(gap.settings[name] for gap in self.gaps for name in gap.new_settings)
         risk = Risk.DISRUPTIVE if is_override or any(map(_changes_existing_subject, self.gaps)) else Risk.SAFE

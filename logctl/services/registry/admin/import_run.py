@@ -8,6 +8,7 @@ version and because the mode may be READONLY.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
@@ -16,11 +17,18 @@ from logctl.admin.changes.events import Event, Outcomes, Progressed, RunningActi
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
 from logctl.schemas.registry_client import IMPORT, RegisteredVersion, RegistryRefusal, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.delete import unchanged_versions
 from logctl.services.registry.admin.export_folder import ExportedSubject, read_export
+from logctl.services.registry.admin.highest_ids import (
+    HIGHEST_ID_SUBJECT,
+    REUSE_RISK,
+    ids_text,
+    raise_highest_id,
+    remove_placeholder,
+)
 from logctl.services.registry.admin.import_plan import (
     IMPORT_KIND,
     ExportComparison,
@@ -28,6 +36,7 @@ from logctl.services.registry.admin.import_plan import (
     RevertArguments,
     SubjectGap,
     import_order,
+    importable_subjects,
     refuse_conflicts,
 )
 from logctl.services.registry.admin.register import until_visible
@@ -48,12 +57,15 @@ class _Import:
         self._resource = Resource(IMPORT_KIND, str(arguments["directory"]))
         self._added = {(str(subject), int(version)): int(number) for subject, version, number in arguments["added"]}
         self._before = {str(subject): dict(settings) for subject, settings in arguments["before"].items()}
+        self._highest_ids = dict(arguments.get("highest_ids", {}))
+        self._is_reserving = False
         self._other_configs: dict[str, dict[str, Any]] = {}
 
     def run(self, digest: str) -> RunningAction:
         try:
             yield from self._leave_import_mode()
             subjects, gaps = yield from self._compare(digest)
+            reservation = self._reserve_ids()
             yield from self._write_versions(subjects, gaps)
             for number, subject in enumerate(subjects.values(), 1):
                 self._finish(subject)
@@ -63,9 +75,25 @@ class _Import:
         except LogctlError as error:
             return self._failed(error)
         size = f"{counted(len(subjects), 'subject')} with {counted(len(self._added), 'new version')}"
-        return self._verified(f"imported {size}")
+        return self._verified(f"imported {size}{reservation}")
+
+    def _reserve_ids(self) -> str:
+        """Raise the registry's highest ids, and return the end of the sentence that reports the import."""
+        if not self._highest_ids:
+            return ""
+        self._is_reserving = True
+        try:
+            for context, schema_id in self._highest_ids.items():
+                raise_highest_id(self._registry, context, schema_id)
+                self._registry.deadline.renew()
+        except AccessDenied as error:
+            return f"; ids up to {ids_text(self._highest_ids)} stay unreserved ({error.message}): {REUSE_RISK}"
+        return f"; new schemas get ids above {ids_text(self._highest_ids)}"
 
     def revert(self) -> RunningAction:
+        for context in self._highest_ids:
+            with suppress(AccessDenied):  # then the import has stored no placeholder
+                remove_placeholder(self._registry, context)
         for number, subject in enumerate(self._before, 1):
             self._set(subject, {MODE: self._before[subject].get(MODE)})
             yield self._progress("subject", number, len(self._before))
@@ -105,7 +133,8 @@ class _Import:
             message = f"the schema export in the folder {self._resource.name} has changed since the plan was made"
             raise StalePlan(message, "repeat the command")
         self._registry.deadline.renew()
-        subjects = {subject.name: subject for subject in export.subjects if subject.name in self._before}
+        importable = importable_subjects(self._registry, export)
+        subjects = {subject.name: subject for subject in importable if subject.name in self._before}
         comparison, gaps = ExportComparison(self._registry, export), []
         for subject in subjects.values():
             gaps.append(comparison.gap(subject))
@@ -180,7 +209,9 @@ class _Import:
 
     def _failed(self, error: LogctlError) -> Outcomes:
         """With a subject that was written, the journal has the step as partly done, and an undo includes it."""
-        subject, version = next(iter(self._added), (next(iter(self._before)), -1))
+        subject, version = next(iter(self._added), (next(iter(self._before), HIGHEST_ID_SUBJECT), -1))
+        if self._is_reserving:
+            subject, version = HIGHEST_ID_SUBJECT, -1
         try:
             if version > 0 and self._registry.version(subject, version, deleted=True) is None:
                 return {self._resource: error}

@@ -92,3 +92,87 @@ def test_an_import_stores_what_the_source_had_and_the_subjects_can_evolve(regist
     for words in (("check", file, "--subject", "broken", "--level", "FULL"), ("register", "broken", file)):
         assert "not compared with version 1" in logctl("schema", *words).err
     assert registry.get("/subjects/broken/versions") == [1, 2]
+
+
+def delete_permanently(registry: RegistryClient, subject: str) -> None:
+    for query in ("", "?permanent=true"):
+        registry.call("DELETE", f"/subjects/{subject}{query}")
+
+
+def test_an_import_keeps_new_ids_above_the_sources_permanently_deleted_ids(registry, tmp_path):
+    with running_registry() as source:
+        source.register("orders", avro_record("a"))
+        for field in ("b", "c"):  # the second import has no new version
+            deleted_id = source.register("gone", avro_record(field))
+            delete_permanently(source, "gone")
+            logctl("schema", "export", tmp_path, "--registry", source.url)
+            assert f"above {deleted_id}" in logctl("schema", "import", tmp_path, "--dry-run").out
+            assert "warning" not in logctl("schema", "import", tmp_path).err
+            assert contents(registry) == contents(source)
+            assert registry.send("GET", f"/schemas/ids/{deleted_id}").code == 40403
+    assert not logctl("schema", "import", tmp_path, "-o", "json").json["changed"]
+    logctl("audit", "undo", "last", "-y")
+    assert registry.get("/subjects?deleted=true") == ["orders"]
+    assert registry.register("new", avro_record("d")) == deleted_id + 1
+
+
+def test_a_repeated_import_removes_the_placeholder_of_a_failed_import(registry, tmp_path):
+    export_of(tmp_path, {"orders": {"schema": avro_record("a")}}, highest_ids={"": 7})
+    faults = [Reply(500, {"error_code": 50001, "message": "the store failed"})]
+    with proxy(registry, lambda method, path: faults.pop() if faults and "permanent" in path else None) as url:
+        logctl("schema", "import", tmp_path, "--registry", url, code=4)
+        logctl("schema", "import", tmp_path, "--registry", url)
+    assert registry.get("/subjects?deleted=true") == ["orders"]
+    assert registry.register("new", avro_record("b")) == 8
+
+
+def test_an_import_without_rights_on_the_placeholder_names_the_unreserved_ids(registry, tmp_path):
+    export_of(tmp_path, {"orders": {"schema": avro_record("a")}}, highest_ids={"": 7})
+    denied = Reply(403, {"error_code": 40301, "message": "denied"})
+    with proxy(registry, lambda method, path: denied if "_logctl" in path else None) as url:
+        assert "ids up to 7" in logctl("schema", "import", tmp_path, "--registry", url).err
+    assert registry.get("/subjects") == ["orders"]
+
+
+def test_an_unknown_highest_id_is_named_by_export_and_import(registry, tmp_path):
+    with running_registry() as source:
+        source.register("orders", avro_record("a"))
+        without_max_id = Reply(200, {"schema": avro_record("a")})
+        with proxy(source, lambda method, path: without_max_id if "MaxId" in path or "status" in path else None) as url:
+            assert "highest schema id" in logctl("schema", "export", tmp_path, "--registry", url).err
+    assert "highest schema id" in logctl("schema", "import", tmp_path, "--dry-run").err
+
+
+def test_an_import_warns_of_ids_that_the_registry_may_have_given_before(registry, tmp_path):
+    registry.register("old", avro_record("x"))
+    delete_permanently(registry, "old")
+    export_of(tmp_path, {"a": {"schema": avro_record("a")}, "b": {"schema": avro_record("b")}}, highest_ids={"": 2})
+    assert "schema id 1 (a:1)," in logctl("schema", "import", tmp_path, "--dry-run").err
+
+
+def test_a_subjects_mode_readonly_override_is_imported_as_readonly(registry, tmp_path):
+    manifest = export_of(tmp_path, {"orders": {"schema": avro_record("a")}}) / "registry.json"
+    manifest.write_text(manifest.read_text().replace('"versions"', '"mode": "READONLY_OVERRIDE", "versions"'))
+    assert "READONLY_OVERRIDE" in logctl("schema", "import", tmp_path, "--dry-run").out
+    logctl("schema", "import", tmp_path)
+    assert registry.get("/mode/orders") == {"mode": "READONLY"}
+    assert not logctl("schema", "import", tmp_path, "-o", "json").json["changed"]
+
+
+def test_aliases_are_named_and_listed_subjects_without_versions_keep_their_settings(registry, tmp_path):
+    with running_registry() as source:
+        source.register("orders", avro_record("a"))
+        source.call("PUT", "/config/planned", {"compatibility": "FULL"})
+        aliased = [{**source.get("/subjects/orders/versions/1"), "aliases": ["purchases"]}]
+
+        def listing(method: str, path: str) -> Reply | None:
+            """Karapace lists a subject that has only a config, and Confluent's registry lists aliases."""
+            if path == "/subjects?deleted=true":
+                return Reply(200, ["orders", "planned"])
+            return Reply(200, aliased) if "aliases=true" in path else None
+
+        with proxy(source, listing) as url:
+            assert "subject purchases" in logctl("schema", "export", tmp_path, "--registry", url).err
+    for _ in ("with new versions", "without"):
+        assert "subject purchases" in logctl("schema", "import", tmp_path, "-y").err
+    assert registry.get("/config/planned") == {"compatibilityLevel": "FULL"}
