@@ -298,7 +298,10 @@ async def server_id(registry: Registry, request: web.Request) -> Any:
 def _status(find_problem: FindProblem | None) -> Operation:
     async def operation(registry: Registry, request: web.Request) -> Any:
         problem = None if find_problem is None else await find_problem(request)
-        return {"writable": problem is None, **({"cause": problem.message, "hint": problem.hint} if problem else {})}
+        fields: dict[str, Any] = {"cause": problem.message, "hint": problem.hint} if problem else {}
+        if flag(request, "fetchMaxId"):
+            fields["maxId"] = registry.state.highest_id
+        return {"writable": problem is None, **fields}
 
     return operation
 
@@ -387,7 +390,7 @@ def application(
 ) -> web.Application:
     """Without `forward` this instance is the only one. Paths also match with a slash at the end."""
     app = web.Application(client_max_size=arguments.MAX_BODY_BYTES)
-    for route in (*ROUTES, ApiRoute("GET", STATUS_PATH, _status(find_problem), "", Needs.MEMORY)):
+    for route in (*ROUTES, ApiRoute("GET", STATUS_PATH, _status(find_problem), "fetchMaxId", Needs.MEMORY)):
         for path in dict.fromkeys((route.path, route.path.rstrip("/") + "/")):
             app.router.add_route(route.method, path, _handler(registry, route, forward))
     app.router.add_route("*", "/{path:.*}", _no_route)
