@@ -143,7 +143,7 @@ class ProtobufCodec:
             if name and self._expected not in (name, other):
                 raise ValueError(f"the record's message index selects {name} or {other}: {_AMBIGUITY}")
             name = name if name and name == self._expected else other
-        if other := self._java_messages.get(tuple(indexes)):
+        if other := self._java_messages.get(tuple(indexes), ""):
             if not name:
                 raise ValueError(f"the record's message index is invalid for its schema id; Java means {other} by it")
             self._warn(f"records that are decoded as {name} have the type {other} if a Java client wrote them")
