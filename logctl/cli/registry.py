@@ -33,6 +33,16 @@ _Group = Annotated[
         "Default: schema-registry, or schema-registry-TOPIC if --topic is not the default.",
     ),
 ]
+_UnrelatedGroups = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--unrelated-group",
+        metavar="GROUP",
+        help="Kafka group of a Karapace or Confluent registry that uses another topic; repeatable. While such a "
+        "registry runs in any other group that this login may describe, writes are refused, unless only logctl has "
+        "written to the schemas topic.",
+    ),
+]
 _SessionTimeout = Annotated[
     str,
     typer.Option(
@@ -97,8 +107,9 @@ _DryRun = Annotated[
     typer.Option(
         "--dry-run",
         help="Check the existing topic, and start and write nothing. Lists schemas that cannot be parsed, missing "
-        "references, conflicting ids, contexts, unsupported settings, unsuitable topic settings, and other registries "
-        "that are running. Exits with code 1 if a problem is an error. --timeout is the longest time without progress.",
+        "references, conflicting ids, contexts, unsupported settings, permanently deleted ids, unsuitable topic and "
+        "broker settings, and other registries that are running. Exits with code 1 if a problem is an error. "
+        "--timeout is the longest time without progress.",
     ),
 ]
 _Output = Annotated[Format | None, typer.Option("-o", "--output", help="With --dry-run: the output format.")]
@@ -117,6 +128,7 @@ def run_command(
     topic: _Topic = _TOPIC,
     compatibility: _Compatibility = "BACKWARD",
     group: _Group = None,
+    unrelated_groups: _UnrelatedGroups = None,
     session_timeout: _SessionTimeout = "10s",
     advertised_url: _AdvertisedUrl = None,
     logins: _Logins = None,
@@ -145,7 +157,7 @@ def run_command(
     from logctl.services.runtime.listening import check_exposure
 
     require_registry_packages()
-    store = _store_settings(topic, group, session_timeout, compatibility)
+    store = _store_settings(topic, group, unrelated_groups or [], session_timeout, compatibility)
     if form is not None and not dry_run:
         raise UsageError("--output requires --dry-run")
     is_secured = https_cert is not None and (bool(logins) or https_client_auth)
@@ -183,7 +195,7 @@ def _check_topic(call: ServiceCall, store: StoreSettings, form: Format) -> int:
     ):
         check = TopicCheck(session.cluster, store, call.timeout_s, report)
         problems = check.problems()
-    subjects, next_id = check.state.subjects, check.state.highest_id + 1
+    subjects, next_id = check.state.subjects, check.state.highest_possible_id + 1
     counts = {"subjects": len(subjects), "versions": sum(map(len, subjects.values())), "next_id": next_id}
     view = TOPIC_PROBLEMS.view([problem._asdict() for problem in problems], check.errors, topic=store.topic, **counts)
     if problems or form not in (Format.TABLE, Format.WIDE):
@@ -196,7 +208,9 @@ def _check_topic(call: ServiceCall, store: StoreSettings, form: Format) -> int:
     return Exit.REFUSED if any(problem.severity == ERROR for problem in problems) else Exit.DONE
 
 
-def _store_settings(topic: str, group: str | None, session_timeout: str, level: str) -> StoreSettings:
+def _store_settings(
+    topic: str, group: str | None, unrelated_groups: list[str], session_timeout: str, level: str
+) -> StoreSettings:
     from logctl.client.names import check_name
     from logctl.services.registry.model.state import checked_level
     from logctl.services.registry.server.topic_store import StoreSettings
@@ -207,7 +221,10 @@ def _store_settings(topic: str, group: str | None, session_timeout: str, level: 
         raise UsageError("--group must have 1 to 255 printable characters")
     if not 1 <= (timeout_s := parse_timeout_s(session_timeout)) <= _MAX_SESSION_TIMEOUT_S:
         raise UsageError("--session-timeout must be between 1s and 30m")
-    return StoreSettings(topic, group or (_GROUP if topic == _TOPIC else f"{_GROUP}-{topic}"), timeout_s, level)
+    group = group or (_GROUP if topic == _TOPIC else f"{_GROUP}-{topic}")
+    if group in unrelated_groups:
+        raise UsageError(f"--unrelated-group names this registry's own group {group}", "choose another --group")
+    return StoreSettings(topic, group, timeout_s, level, tuple(unrelated_groups))
 
 
 def _checked_url(url: str | None, *, has_tls: bool) -> str | None:

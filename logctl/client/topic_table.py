@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from logctl.client.admin.cluster import topic_operations
@@ -144,6 +144,10 @@ class TableCursor:
     notes_aborted: bool = False
     aborted: tuple[Record, ...] = ()
     """With `notes_aborted`: the records of aborted transactions whose keys have no later committed record."""
+    cover: NewRecord | None = None
+    """The only record that the table's writers write outside a transaction (see `TableWriter.cover_marker`)."""
+    foreign_offset: int = -1
+    """With `cover`: the end of the last batch that no TableWriter wrote, as its last record's offset."""
 
     def read(
         self, cluster: Cluster, held: Range, stop: int | None, timeout_s: float, on_turn: Callable[[], None]
@@ -166,6 +170,8 @@ class TableCursor:
                 for records, header in reader.records(event):
                     if self.aborted:
                         self._forget_replaced(records)
+                    if self.cover and not header.is_transactional:
+                        self._note_foreign(records, self.cover)
                     if records:
                         self.offset, self.epoch = records[-1].offset + 1, header.leader_epoch
                         yield records
@@ -180,6 +186,10 @@ class TableCursor:
             if not (is_committed or header.is_control) and portion.since <= header.base_offset < portion.until:
                 with suppress(WireError):
                     self.aborted += tuple(read_records(batch))
+
+    def _note_foreign(self, records: Sequence[Record], cover: NewRecord) -> None:
+        if any(record.key != cover.key or record.value != cover.value for record in records):
+            self.foreign_offset = records[-1].offset
 
     def _forget_replaced(self, records: Sequence[Record]) -> None:
         offsets = {record.key: record.offset for record in records}
@@ -196,13 +206,19 @@ class TableReader:
     Its methods raise Cancelled when `lifetime` is cancelled, RecordsLost, and the cluster's errors."""
 
     def __init__(
-        self, topic: str, lifetime: Deadline, clock: Callable[[], float] = boot_time_s, *, notes_aborted: bool = False
+        self,
+        topic: str,
+        lifetime: Deadline,
+        clock: Callable[[], float] = boot_time_s,
+        *,
+        notes_aborted: bool = False,
+        cover: NewRecord | None = None,
     ) -> None:
         self.topic = topic
         self.topic_id: bytes | None = None
         self.start_offset = 0
         """When reading began."""
-        self._cursor = TableCursor(topic, notes_aborted=notes_aborted)
+        self._cursor = TableCursor(topic, notes_aborted=notes_aborted, cover=cover)
         self._live_offsets: dict[bytes, int] = {}
         """The last record of each key that has a value. Compaction removes none of them."""
         self._lifetime = lifetime
@@ -219,9 +235,14 @@ class TableReader:
         """As in TableCursor. Any thread may ask."""
         return self._cursor.aborted
 
+    @property
+    def foreign_offset(self) -> int:
+        """As in TableCursor. Any thread may ask."""
+        return self._cursor.foreign_offset
+
     def load(self, cluster: Cluster) -> Iterator[Record]:
         """All records from the beginning to the present end."""
-        self._cursor = TableCursor(self.topic, notes_aborted=self._cursor.notes_aborted)
+        self._cursor = replace(self._cursor, offset=0, epoch=-1, aborted=())
         self._live_offsets, self._last_read_s = {}, self._clock()
         for records in self._read(cluster, lambda: self._check(cluster), to_end=True):
             self._note_offsets(records or ())

@@ -268,6 +268,8 @@ def take_over(state: RegistryState, default_level: str) -> list[TableChange]:
     changes = [] if state.has_origin else [TableChange(ORIGIN, {})]
     if default_level != state.stored_default_level:
         changes.append(TableChange(WRITERS_LEVEL, {"compatibilityLevel": default_level}))
+    if state.unknown_removals:
+        return [*changes, TableChange(HIGHEST_ID, {"id": state.highest_possible_id})]
     is_kept = state.highest_id in state.by_id or state.highest_id == state.stored_highest_id
     return ending_with_highest_id(state, changes) if changes or not is_kept else []
 

@@ -36,6 +36,8 @@ class RegistryState:
         """Never falls."""
         self.stored_highest_id = 0
         """The value of the HIGHEST_ID record."""
+        self.unknown_removals = 0
+        """Counts the tombstones after that record whose versions compaction has removed, and with them their ids."""
         self.stored_default_level: str | None = None
         self.has_origin = False
         self.has_records = False
@@ -69,6 +71,7 @@ class RegistryState:
         if isinstance(value, Version):
             self._put(value)
         elif key.keytype == "SCHEMA":
+            self.unknown_removals += key.version not in self.subjects.get(key.subject or "", ())
             self._remove(key.subject or "", key.version or 0)
             self.removals += 1
         elif value is not None:
@@ -109,7 +112,7 @@ class RegistryState:
         elif key == records.WRITERS_LEVEL:
             self.default_level = self.stored_default_level = value["compatibilityLevel"]
         elif key == HIGHEST_ID:
-            self.stored_highest_id = value["id"]
+            self.stored_highest_id, self.unknown_removals = value["id"], 0
             self.highest_id = max(self.highest_id, value["id"])
 
     def _remove_soft_deleted(self, subjects: list[str]) -> None:
@@ -145,6 +148,11 @@ class RegistryState:
             _unindex(self._referrers, reference[1:], version)
 
     # -- queries -----------------------------------------------------------------------------------------------------
+
+    @property
+    def highest_possible_id(self) -> int:
+        """Registries count ids up, so each version with an unknown id may have had one of the next ids."""
+        return min(self.highest_id + self.unknown_removals, records.MAX_NUMBER)
 
     def versions(self, subject: str, deleted: bool = False) -> list[Version]:
         """Oldest first. `deleted`: with the soft-deleted versions."""

@@ -52,6 +52,9 @@ def _of_settings(state: RegistryState) -> Iterator[TopicProblem]:
             message = f"the mode {mode} is not supported, and would refuse all changes"
             hint = "set another mode with `logctl schema mode`"
             yield TopicProblem(subject or "(global)", ERROR, "unsupported-setting", message, hint)
+        elif mode == "READONLY_OVERRIDE" and subject is not None:
+            message = f"the mode {mode} would act as READONLY, and cannot be set for a subject again"
+            yield TopicProblem(subject, WARNING, "unsupported-setting", message)
 
 
 def _of_schema(state: RegistryState, content: Content, versions: list[Version]) -> Iterator[TopicProblem]:

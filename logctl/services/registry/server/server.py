@@ -76,6 +76,7 @@ async def _serve(service: Service, settings: ServerSettings, listener: socket.so
             stack.push_async_callback(runner.cleanup)
             await web.SockSite(runner, listener, ssl_context=settings.tls, backlog=1024).start()
             stack.callback(asyncio.create_task(_take_over_when_elected(store, registry)).cancel)
+            stack.callback(asyncio.create_task(store.watch_other_registries()).cancel)
             checking = asyncio.create_task(_check_start(service, store))
             stack.callback(checking.cancel)
             await asyncio.wait([checking, *ends], return_when=asyncio.FIRST_COMPLETED)
@@ -112,7 +113,10 @@ async def _check_start(service: Service, store: TopicStore) -> None:
     def has_writer() -> bool:
         return store.has_taken_over or store.election.leader not in (None, store.url)
 
-    await store.until(lambda: has_writer() or isinstance(store.problem, AccessDenied), _FIRST_WRITER_TIMEOUT_S)
+    def is_refused() -> bool:
+        return isinstance(store.problem, AccessDenied) or (store.is_writer and store.other_registry is not None)
+
+    await store.until(lambda: has_writer() or is_refused(), _FIRST_WRITER_TIMEOUT_S)
     if isinstance(problem := store.problem, AccessDenied):
         raise problem
     if not has_writer():

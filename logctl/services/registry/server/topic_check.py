@@ -3,27 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Final
 
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
-from logctl.client.admin.groups import list_broker_groups
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import TableCursor, UnsuitableTopic, partitions_error, policy_error, table_end
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.registry.model.decisions import MAX_RECORD_BYTES
-from logctl.services.registry.model.records import UnusableRecord, decode
+from logctl.services.registry.model.records import UnusableRecord, Version, decode
 from logctl.services.registry.model.state import RegistryState
 from logctl.services.registry.server.content_check import ERROR, WARNING, TopicProblem, content_problems
+from logctl.services.registry.server.other_registries import COVER, is_own_topic, running_registries, stop_hint
 from logctl.services.registry.server.topic_problems import check_content
 from logctl.services.registry.server.topic_store import StoreSettings
 from logctl.wire import errors
 from logctl.wire.records import Record
 
-_OTHER_REGISTRY: Final = "sr"
-"""The protocol type of the groups of Confluent's registry and Karapace."""
+_REPLICATION_FACTORS: Final = {
+    "__transaction_state": "transaction.state.log.replication.factor",
+    "__consumer_offsets": "offsets.topic.replication.factor",
+}
+"""The internal topics of the writes and of the election, and the settings that brokers create them with."""
 _WRITE_BIT: Final = 1 << 4
 
 
@@ -40,10 +44,19 @@ class TopicCheck:
         self._report = report
         self.state = RegistryState(settings.default_level)
         self.errors: dict[str, LogctlError] = {}
+        self._cursor = TableCursor(settings.topic, notes_aborted=True, cover=COVER)
+        self._has_topic = False
+        self._deleted: dict[int, Version] = {}
+        """The versions that another registry has deleted permanently, by id."""
 
     def problems(self) -> list[TopicProblem]:
         """Loads `state`, and returns the problems, errors first. Raises the error of a topic that cannot be read."""
-        problems = [*self._of_topic(), *self._of_groups(), *content_problems(self.state, self._report)]
+        problems = [
+            *self._of_topic(),
+            *self._of_groups(),
+            *self._of_brokers(),
+            *content_problems(self.state, self._report),
+        ]
         return sorted(problems, key=lambda problem: problem.severity != ERROR)
 
     def _deadline(self) -> Deadline:
@@ -59,6 +72,7 @@ class TopicCheck:
             return
         if described.error_code:
             raise refusal(f"topic {topic}", described.error_code, name=topic)
+        self._has_topic = True
         if error := partitions_error(topic, len(described.partitions)):
             yield TopicProblem(topic, ERROR, "partitions", f"{error.message}; only partition 0 was checked", error.hint)
         if len(described.partitions[0].replica_nodes) == 1 < len(metadata.brokers):
@@ -70,6 +84,7 @@ class TopicCheck:
             yield TopicProblem(topic, ERROR, "rights", message, "grant the right write with `logctl acl grant`")
         yield from self._of_settings()
         yield from self._of_records()
+        yield from self._of_deleted_ids()
 
     def _of_settings(self) -> Iterator[TopicProblem]:
         topic, names = self._topic, ("cleanup.policy", "unclean.leader.election.enable", "max.message.bytes")
@@ -94,9 +109,11 @@ class TopicCheck:
         """Loads the state."""
         topic, state, skipped = self._topic, self.state, list[TopicProblem]()
         held = ranges(self._cluster, [(topic, 0)], False, self._deadline())[topic, 0]
-        end, cursor = table_end(self._cluster, topic, self._deadline()), TableCursor(topic, notes_aborted=True)
+        end, cursor = table_end(self._cluster, topic, self._deadline()), self._cursor
         for records in cursor.read(self._cluster, held, end, self._timeout_s, lambda: None):
             for record in records or ():
+                if not record.value and record.offset <= cursor.foreign_offset:
+                    self._note_deletion(record)
                 try:
                     state.apply(record.key, record.value)
                 except UnusableRecord as error:
@@ -119,6 +136,24 @@ class TopicCheck:
             hint = "if the other registry was configured with another level, give that level as --compatibility"
             yield TopicProblem(topic, WARNING, "default-level", message, hint)
 
+    def _note_deletion(self, tombstone: Record) -> None:
+        with suppress(UnusableRecord):
+            key = decode(tombstone.key, None).key
+            if key.version is not None and (version := self.state.subjects.get(key.subject or "", {}).get(key.version)):
+                self._deleted[version.id] = version
+
+    def _of_deleted_ids(self) -> Iterator[TopicProblem]:
+        effect = "Karapace still serves such an id, but logctl would answer 404, so its records could not be decoded"
+        for schema_id, version in sorted(self._deleted.items()):
+            if schema_id not in self.state.by_id:
+                message = f"{version.subject}:{version.version} was deleted permanently; {effect}"
+                hint = "the id would not be given again; to keep it, register its schema with this id in mode IMPORT"
+                yield TopicProblem(f"id {schema_id}", WARNING, "deleted-id", message, hint)
+        if count := self.state.unknown_removals:
+            message = f"compaction has removed the ids of permanently deleted versions ({count:,}); {effect}"
+            hint = f"new ids would start above {self.state.highest_possible_id}, to leave room for these ids"
+            yield TopicProblem(self._topic, WARNING, "deleted-id", message, hint)
+
     def _of_aborted(self, record: Record) -> TopicProblem | None:
         try:
             key = decode(record.key, record.value).key
@@ -131,24 +166,51 @@ class TopicCheck:
         return problem if key.keytype == "SCHEMA" else None
 
     def _of_groups(self) -> Iterator[TopicProblem]:
-        """Each broker is asked, because a search for a coordinator would create __consumer_offsets."""
-        own_group = self._settings.group
-        gathered = list_broker_groups(self._cluster, self._cluster.brokers, self._deadline())
-        failures = dict(gathered.missing)
-        for node, (groups, error_code) in gathered.answers.items():
-            if error_code:
-                failures[node] = refusal(f"the groups of broker {node}", error_code)
-            for group in groups:
-                if group.protocol_type != _OTHER_REGISTRY or group.state in ("Empty", "Dead"):
-                    continue
-                message = f"another schema registry is running in group {group.name}"
-                if group.name == own_group:
-                    severity, hint = ERROR, "until that registry stops, logctl's registry serves only reads"
-                else:
-                    severity = WARNING
-                    hint = f"if it uses topic {self._topic}, stop it first: both registries would give the same ids"
-                yield TopicProblem(group.name, severity, "other-registry", message, hint)
-        self.errors |= {f"groups of broker {node}": error for node, error in failures.items()}
+        """An error is a group that would keep the registry from writing."""
+        own_group, unrelated = self._settings.group, self._settings.unrelated_groups
+        groups = running_registries(self._cluster, unrelated, self._deadline())
+        severity = WARNING if is_own_topic(self.state, self._cursor.foreign_offset) else ERROR
+        for group in groups.names:
+            message = f"another schema registry is running in group {group}"
+            if group == own_group:
+                hint = "until that registry stops, logctl's registry serves only reads"
+                yield TopicProblem(group, ERROR, "other-registry", message, hint)
+            elif self._has_topic:
+                message += ", so logctl's registry would serve only reads" if severity == ERROR else ""
+                yield TopicProblem(group, severity, "other-registry", message, stop_hint(self._topic, group))
+        self.errors |= {f"groups of broker {node}": error for node, error in groups.failures.items()}
+
+    def _of_brokers(self) -> Iterator[TopicProblem]:
+        """Yields the settings with which the brokers cannot create an internal topic that is still missing."""
+        metadata = self._cluster.refresh(self._deadline(), tuple(_REPLICATION_FACTORS))
+        brokers = len(metadata.brokers)
+        for topic in metadata.topics:
+            if not topic.error_code:
+                continue
+            name = _REPLICATION_FACTORS[topic.name]
+            try:
+                if topic.error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
+                    raise refusal(f"topic {topic.name}", topic.error_code, name=topic.name)
+                broker = Entity("broker", str(min(self._cluster.brokers)))
+                settings = describe_settings(self._cluster, broker, self._deadline(), [name])
+            except AccessDenied as error:  # the registry itself needs neither right
+                yield TopicProblem(name, WARNING, "broker-setting", f"the setting was not checked: {error.message}")
+                continue
+            except LogctlError as error:
+                self.errors[name] = error
+                continue
+            is_logctl = self._cluster.offers("DescribeCompaction")
+            for setting in settings:
+                is_lowered = is_logctl and setting.source == "default"  # to the size of the cluster
+                if not is_lowered and int(setting.value or 0) > brokers:
+                    message = (
+                        f"topic {topic.name} needs {setting.value} brokers to be created, and the cluster has "
+                        f"{brokers}, so the registry would serve only reads"
+                    )
+                    hint = (
+                        f"add brokers, or restart them with {name}={brokers} and a minimum of in-sync replicas to match"
+                    )
+                    yield TopicProblem(name, ERROR, "broker-setting", message, hint)
 
 
 def _skipped(record: Record, error: UnusableRecord) -> TopicProblem:

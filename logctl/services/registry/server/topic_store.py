@@ -9,7 +9,8 @@ complete state: no id is given twice. After any failure the epoch is given up, a
 
 Other registries can take the topic over at any time between writes. Karapace starts only if the last offset has a
 record, so each commit marker is covered by a plain record before the write is answered. Confluent's registry reads
-aborted records too, so a new writer replaces these, and does not give their ids again.
+aborted records too, so a new writer replaces these, and does not give their ids again. Nothing is written
+while another registry may be writing (see other_registries).
 
 When the topic loses records, the state may be their last copy: it is kept as it is, and all writes are refused.
 """
@@ -47,9 +48,16 @@ from logctl.services.registry.model.aborted_writes import replace_aborted
 from logctl.services.registry.model.errors import Code, RegistryError, Retriable
 from logctl.services.registry.model.records import BARRIER, Entry, UnusableRecord
 from logctl.services.registry.model.state import DEFAULT_LEVEL, RegistryState
+from logctl.services.registry.server.other_registries import (
+    COVER,
+    OtherRegistries,
+    RegistryGroups,
+    is_own_topic,
+    running_registries,
+)
 from logctl.services.registry.server.topic_problems import EXPORT_HINT, check_content, missing_right
 from logctl.wire import errors
-from logctl.wire.records import NewRecord, Record
+from logctl.wire.records import Record
 
 REFRESH_TIMEOUT_S: Final = 1.0
 _RETRY_S: Final = 0.3
@@ -67,6 +75,8 @@ class StoreSettings(NamedTuple):
     group: str
     session_timeout_s: float
     default_level: str = DEFAULT_LEVEL
+    unrelated_groups: tuple[str, ...] = ()
+    """The groups of other registries that use other topics."""
 
     @property
     def transactional_id(self) -> str:
@@ -95,7 +105,10 @@ class TopicStore:
         self._new_client = new_client
         self._log = log
         self._lifetime = Deadline(float("inf"))
-        self._reader = TableReader(settings.topic, self._lifetime, notes_aborted=True)
+        self._reader = TableReader(settings.topic, self._lifetime, notes_aborted=True, cover=COVER)
+        self._has_created_topic = False
+        self._others = OtherRegistries(settings.topic)
+        self._others_lock = asyncio.Lock()
         self._threads: list[threading.Thread] = []
         self._changed = asyncio.Event()
         self._skipped = 0
@@ -120,10 +133,17 @@ class TopicStore:
     @property
     def problem(self) -> LogctlError | None:
         """Why this instance cannot write, as far as the cause is in this instance."""
-        if self.topic_error is not None:
-            return self.topic_error
+        if refusal := self.topic_error or self.other_registry:
+            return refusal
         error = self.election.error or (self.write_error if self.is_writer else None) or self.read_error
+        if error is None and self.is_writer and not self.has_taken_over:
+            return OperationFailed(f"the registry's new leader has not yet written to topic {self.settings.topic}")
         return error and self._explained(error)
+
+    @property
+    def other_registry(self) -> LogctlError | None:
+        """The sign of another registry on the topic, which refuses all writes."""
+        return self._others.error(self._reader.foreign_offset)
 
     def _explained(self, error: LogctlError) -> LogctlError:
         settings = self.settings
@@ -191,6 +211,7 @@ class TopicStore:
     def _load(self, cluster: Cluster) -> None:
         topic = self.settings.topic
         if self._reader.topic_id is None and create_table(cluster, topic, self._deadline()):
+            self._has_created_topic = True
             self._log("topic", f"Created topic {topic}")
         state, self._skipped = RegistryState(self.settings.default_level), 0
         self._apply(state, self._reader.load(cluster))
@@ -314,10 +335,43 @@ class TopicStore:
         self.topic_error = error
 
     def require_usable_topic(self) -> None:
-        if self.topic_error is not None:
-            raise RegistryError(
-                Code.STORE_FAILED, f"The schema registry refuses writes: {self.topic_error.with_hint()}"
-            )
+        _refuse_writes(self.topic_error)
+
+    # -- other registries --------------------------------------------------------------------------------------------
+
+    async def watch_other_registries(self) -> None:
+        """Runs until it is cancelled."""
+        while True:
+            with suppress(LogctlError):  # the reader reports a cluster that is away
+                await self._check_other_registries()
+            await asyncio.sleep(_INSPECTION_INTERVAL_S)
+
+    async def _check_other_registries(self) -> None:
+        """Groups are listed once, and then only while writes are refused. On a topic that no other program has written
+        to, they are not listed: they are presumed to belong to other topics until a foreign record appears."""
+        async with self._others_lock:
+            if self._others.is_observed and self.other_registry is None:
+                return
+            if is_own_topic(self.state, self._reader.foreign_offset) or (
+                self._has_created_topic and self._reader.foreign_offset < 0
+            ):
+                self._others.observe(RegistryGroups([], {}), self.position)
+            else:
+                groups, end = await self._writing.run(self._running_registries)
+                self._others.observe(groups, end)
+                for node, failure in groups.failures.items():
+                    message = f"Cannot check broker {node} for the groups of other schema registries: {failure.message}"
+                    self._log_once(f"groups of {node}", "warning", message)
+            if error := self.other_registry:
+                self._log_once("others", "warning", f"The schema registry refuses writes: {error.with_hint()}")
+            elif self._logged.pop("others", None):
+                self._log("topic", "The other schema registry has stopped, so this registry accepts writes")
+            self._notify()
+
+    def _running_registries(self, cluster: Cluster) -> tuple[RegistryGroups, int]:
+        """Returns the groups, and the topic's end after them."""
+        groups = running_registries(cluster, self.settings.unrelated_groups, self._deadline())
+        return groups, table_end(cluster, self.settings.topic, self._deadline())
 
     # -- the election ------------------------------------------------------------------------------------------------
 
@@ -359,12 +413,15 @@ class TopicStore:
         self.require_usable_topic()
         if not self.is_writer or self._lifetime.cancelled:
             raise Retriable(Code.NO_WRITER, "This registry instance is not the leader, and cannot handle writes")
-        if self._writer is not None and self.has_taken_over and await self.refresh():
-            return
-        self._writer = None
         try:
+            await self._check_other_registries()
+            _refuse_writes(self.other_registry)
+            if self._writer is not None and self.has_taken_over and await self.refresh():
+                return
+            self._writer = None
             await self._take_over()
         except LogctlError as error:
+            self._writer = None
             raise self._write_error(error) from error
         except RegistryError as error:
             raise (Retriable if error.code is Code.TIMEOUT else type(error))(error.code, error.message) from error
@@ -396,6 +453,7 @@ class TopicStore:
         return TableWriter(cluster, self.settings.topic, self.settings.transactional_id, deadline)
 
     async def append(self, entries: Sequence[Entry]) -> None:
+        _refuse_writes(self.other_registry)
         writer, state, before = self._writer, self.state, self.position
         if writer is None or self._lifetime.cancelled:
             raise Retriable(Code.STORE_FAILED, "This registry instance stopped handling writes during the request")
@@ -429,12 +487,17 @@ class TopicStore:
         return (RegistryError if is_final else Retriable)(Code.STORE_FAILED, message)
 
 
+def _refuse_writes(cause: LogctlError | None) -> None:
+    if cause is not None:
+        raise RegistryError(Code.STORE_FAILED, f"The schema registry refuses writes: {cause.with_hint()}")
+
+
 def _write_and_cover(writer: TableWriter, entries: Sequence[Entry]) -> tuple[int, LogctlError | None]:
     """Returns the position behind the entries, and the error of the plain record. One job does both, so that a stop
-    waits for both. The record has a value, because compaction would remove a tombstone."""
+    waits for both."""
     position = writer.write(entries)
     try:
-        writer.cover_marker(position, NewRecord(BARRIER.encode(), b"{}"))
+        writer.cover_marker(position, COVER)
     except LogctlError as error:
         return position, error
     return position, None

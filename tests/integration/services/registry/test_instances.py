@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 import json
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPException
 from pathlib import Path
 
 import pytest
-from support.clusters.engines import Node
+from support.clusters.engines import Node, started
 from support.clusters.node import running_node
 from support.clusters.registry import avro_record
 from support.clusters.registry_process import NODE_SETTINGS, RegistryProcess
@@ -24,13 +25,14 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.client.positions import Range
-from logctl.client.producer import ProduceOptions
+from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TableCursor, TableOutdated, TableReader, TableWriter, table_end
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError
 from logctl.services.registry.model.records import Key
 from logctl.services.registry.model.state import RegistryState
+from logctl.services.registry.server.topic_store import StoreSettings, TopicStore
 from logctl.wire.records import NewRecord
 
 A, AB = avro_record("a"), avro_record("a", "b")
@@ -68,6 +70,37 @@ def assert_refuses_writes(node: Node, registry: RegistryProcess, cause: str, hin
 def stored(node: Node, topic: str) -> list[tuple[bytes | None, bytes | None]]:
     with connected(node) as cluster:
         return [(record.key, record.value) for record in TableReader(topic, Deadline(60)).load(cluster)]
+
+
+def write_as_other_registry(node: Node, topic: str, subject: str, schema_id: int | None) -> None:
+    """Write version 1 outside a transaction, as Karapace and Confluent's registry do; without an id, its tombstone."""
+    value = None if schema_id is None else json.dumps({"id": schema_id, "schema": avro_record(subject)}).encode()
+    with connected(node) as cluster:
+        producer = Producer(cluster, topic, ProduceOptions(), now_ms)
+        producer.open(Deadline(60))
+        producer.add(NewRecord(Key("SCHEMA", subject, 1).encode(), value), 1, 0)
+        producer.flush()
+
+
+@contextmanager
+def other_registry(node: Node, group: str) -> Iterator[None]:
+    """Keep a member in the group, with the protocol type of Karapace and Confluent's registry."""
+    with connected(node) as cluster:
+        member = GroupMember(Coordinators(cluster), group, ClassicMembership("sr", "v0", "sr-1", 300_000))
+        wait_until(lambda: member.join(Deadline(60)) and member.metadata.member_id, "the other registry has joined")
+        try:
+            yield
+        finally:
+            member.leave(Deadline(60))
+
+
+def dry_run(node: Node, topic: str, *options: str) -> tuple[int, list[tuple[str, str, str]]]:
+    """Returns the exit code, and the severity, kind and name of each problem but the default level."""
+    done = run_command(
+        "service", "registry", "run", "--dry-run", "--topic", topic, "-b", node.address, "-o", "json", *options
+    )
+    problems = [problem for problem in done.json["problems"] if problem["kind"] != "default-level"]
+    return done.code, [(problem["severity"], problem["kind"], problem["name"]) for problem in problems]
 
 
 class Registrations:
@@ -128,7 +161,8 @@ def test_kills_and_pauses_lose_no_answered_schema_and_give_no_id_twice(node: Nod
             listed = lambda instance=instance: {(s["schema"], s["id"]) for s in instance.client.get("/schemas")}  # noqa: E731
             settles(lambda listed=listed: answered.items() - listed(), set())
             instance.stop()
-    versions = [json.loads(value) for key, value in stored(node, topic) if b"SCHEMA" in key]
+    # A tombstone revokes a write that a kill has aborted.
+    versions = [json.loads(value) for key, value in stored(node, topic) if b"SCHEMA" in key and value is not None]
     assert len({v["id"] for v in versions}) == len({(v["subject"], v["version"]) for v in versions}) == len(versions)
 
 
@@ -277,16 +311,75 @@ def test_instances_apply_the_writers_level_and_share_its_status(node: Node, topi
 def test_nothing_is_written_while_another_kind_of_registry_has_the_group(
     node: Node, topic: str, tmp_path: Path
 ) -> None:
-    with connected(node) as cluster:
-        other = GroupMember(Coordinators(cluster), topic, ClassicMembership("sr", "v0", "sr-1", 300_000))
-        wait_until(lambda: other.join(Deadline(60)) and other.metadata.member_id, "the other registry has joined")
+    with ExitStack() as other:
+        other.enter_context(other_registry(node, topic))
         with RegistryProcess(tmp_path, node.address, "--topic", topic, "--group", topic) as registry:
             refusal = registry.client.send("POST", "/subjects/s/versions", {"schema": A})
             assert (refusal.code, "not a logctl registry" in refusal.body["message"]) == (50004, True)
             assert (registry.client.get("/subjects"), stored(node, topic)) == ([], [])
-            other.leave(Deadline(60))
+            other.close()
             registry.wait_for_log("This instance is elected to handle the registry's writes")
             assert registry.client.register("s", A) == 1
+
+
+def test_a_registry_in_another_group_stops_all_writes_while_it_runs(node: Node, topic: str, tmp_path: Path) -> None:
+    create_topic(node, topic, "cleanup.policy=compact")
+    write_as_other_registry(node, topic, "a", 1)
+    with ExitStack() as other:
+        other.enter_context(other_registry(node, "karapace"))
+        assert dry_run(node, topic) == (1, [("error", "other-registry", "karapace")])
+        with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry:
+            assert_refuses_writes(node, registry, "group karapace", "--unrelated-group karapace")
+            write_as_other_registry(node, topic, "b", 2)
+            assert (registry.client.get("/subjects"), len(stored(node, topic))) == (["a", "b"], 2)
+            other.close()
+            assert registry.client.register("c", AB) == 3
+            with other_registry(node, "returned"):
+                write_as_other_registry(node, topic, "d", 4)
+                assert_refuses_writes(node, registry, "group returned", "--dry-run")
+            assert registry.client.register("e", avro_record("e")) == 5
+            assert registry.client.get("/v1/logctl/status") == {"writable": True}
+
+
+def test_an_unrelated_registry_stops_no_write_but_a_foreign_record_does(node: Node, topic: str, tmp_path: Path) -> None:
+    options = ("--topic", topic, "--unrelated-group", "team")
+    with other_registry(node, "team"):
+        assert dry_run(node, topic) == (0, [("warning", "topic-missing", topic)])
+        with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry:
+            assert registry.client.register("a", A) == 1
+        assert dry_run(node, topic) == (0, [("warning", "other-registry", "team")])
+        write_as_other_registry(node, topic, "b", 2)
+        assert (dry_run(node, topic)[0], dry_run(node, topic, *options[2:])) == (1, (0, []))
+        with RegistryProcess(tmp_path, node.address, *options) as registry:
+            assert registry.client.register("c", AB) == 3
+            write_as_other_registry(node, topic, "d", 4)
+            assert_refuses_writes(node, registry, "another program wrote", "restart")
+
+
+def test_a_dry_run_names_the_ids_that_another_registry_deleted(node: Node, topic: str) -> None:
+    create_topic(node, topic, "cleanup.policy=compact")
+    for subject, schema_id in (("a", 1), ("b", 2), ("b", None), ("compacted", None)):
+        write_as_other_registry(node, topic, subject, schema_id)
+    assert dry_run(node, topic) == (0, [("warning", "deleted-id", "id 2"), ("warning", "deleted-id", topic)])
+
+
+def test_a_cluster_without_transactions_fails_the_dry_run_and_is_not_writable(tmp_path: Path) -> None:
+    setting = "transaction.state.log.replication.factor"
+    with started("logctl", tmp_path, {**NODE_SETTINGS, setting: "3"}) as node:
+        assert dry_run(node, "t") == (1, [("error", "broker-setting", setting), ("warning", "topic-missing", "t")])
+
+        async def problem_of_new_leader() -> LogctlError | None:
+            store = TopicStore(
+                StoreSettings("t", "g", 10), "http://a", lambda: Client(parse_addresses(node.address)), print
+            )
+            store.start()
+            try:
+                assert await store.until(lambda: store.is_writer, 60)
+                return store.problem
+            finally:
+                await store.close()
+
+        assert asyncio.run(problem_of_new_leader()) is not None
 
 
 def test_a_dry_run_names_the_problems_of_a_topic_and_writes_nothing(node: Node, topic: str) -> None:
@@ -299,10 +392,8 @@ def test_a_dry_run_names_the_problems_of_a_topic_and_writes_nothing(node: Node, 
     with connected(node) as cluster:
         writer = TableWriter(cluster, topic, topic, Deadline(60))
         writer.cover_marker(writer.write(entries), NewRecord(Key("NOOP").encode(), b"{}"))
-        other = GroupMember(Coordinators(cluster), topic, ClassicMembership("sr", "v0", "sr-1", 300_000))
-        wait_until(lambda: other.join(Deadline(60)) and other.metadata.member_id, "the other registry has joined")
-        end, checked = table_end(cluster, topic, Deadline(60)), run_command(*words, "-o", "json")
-        other.leave(Deadline(60))
+        with other_registry(node, topic):
+            end, checked = table_end(cluster, topic, Deadline(60)), run_command(*words, "-o", "json")
         assert (checked.code, checked.json["next_id"], table_end(cluster, topic, Deadline(60))) == (1, 8, end)
     assert [(problem["severity"], problem["kind"], problem["name"]) for problem in checked.json["problems"]] == [
         ("error", "partitions", topic),

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from support.clusters.registry import avro_record
 
-from logctl.services.registry.model.decisions import Registration
+from logctl.services.registry.model.decisions import Registration, take_over
 from logctl.services.registry.model.errors import Code, RegistryError
 from logctl.services.registry.model.records import Content, Key, UnusableRecord, decode_references
 from logctl.services.registry.model.state import RegistryState
@@ -111,3 +111,18 @@ def test_a_client_keeps_the_version_that_has_its_order_of_keys() -> None:
 def test_an_id_with_two_schemas_is_a_problem_but_two_spellings_are_none() -> None:
     records = [stored("a", 1, '"int"'), stored("b", 1, '"long"'), stored("c", 2, '"null"')]
     assert TakenOver([*records, stored("d", 2, '{"type": "null"}')]).problems() == [("id 1", "id-conflict")]
+
+
+@pytest.mark.parametrize("is_compacted", [False, True])
+def test_the_id_of_a_permanently_deleted_version_is_not_given_again(is_compacted: bool) -> None:
+    deleted = stored("b", 2, '"long"')
+    taken = TakenOver([stored("a", 1, '"int"'), *([] if is_compacted else [deleted]), (deleted[0], None)])
+    for _ in range(2):
+        asyncio.run(taken.registry.store.append(taken.state.encode(take_over(taken.state, "BACKWARD"))))
+    taken.register("c", '"null"')
+    assert (list(taken.state.by_id), taken.state.stored_highest_id) == ([1, 3], 2)
+
+
+def test_readonly_override_is_a_problem_only_for_a_subject() -> None:
+    records = [(Key("MODE", owner).encode().decode(), '{"mode":"READONLY_OVERRIDE"}') for owner in (None, "s")]
+    assert TakenOver(records).problems() == [("s", "unsupported-setting")]
