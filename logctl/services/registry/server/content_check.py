@@ -74,6 +74,8 @@ def _of_schema(state: RegistryState, content: Content, versions: list[Version]) 
     for version in versions:
         if summary.ambiguity and not version.deleted:
             hint = ambiguity_hint(version.subject, version.version)
+            if referrers := state.referrers(version.subject, version.version):
+                hint += f". Before that deletion, delete the versions that import it, such as {_name(referrers[0])}"
             yield TopicProblem(_name(version), WARNING, "ambiguous-index", summary.ambiguity, hint)
 
 

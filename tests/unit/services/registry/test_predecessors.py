@@ -74,6 +74,11 @@ def test_the_live_versions_with_ambiguous_indexes_are_listed() -> None:
     assert (problem.name, problem.severity, problem.kind) == ("old:1", "warning", "ambiguous-index")
     assert "M.N" in problem.message
     assert "logctl schema delete old --version 1" in problem.hint
+    references = [{"name": "m.proto", "subject": "old", "version": 1}]
+    entry = stored("importer", 3, 'import "m.proto"; message I {}', schemaType="PROTOBUF", references=references)
+    taken.state.apply(*map(str.encode, entry))
+    [problem] = content_problems(taken.state, lambda line: None)
+    assert "importer:1" in problem.hint
 
 
 def test_a_new_version_may_keep_a_fault_but_add_none() -> None:
