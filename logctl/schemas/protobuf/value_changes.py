@@ -99,6 +99,8 @@ def _type_changes(path: str, new: _Field, old: _Field) -> Iterator[Mismatch]:
             yield Mismatch("TYPE_NARROWED", path, f"{types} changes numbers outside its range")
     elif (old_type, new_type) == ("bytes", "string"):
         yield Mismatch("TYPE_NARROWED", path, f"{types} refuses bytes that are not UTF-8")
+    elif {old_type, new_type} == {"group", "message"}:
+        yield Mismatch("GROUP_CHANGED", path, f"{types} has another encoding, so the stored values are skipped")
     if new_type == old_type == "enum" and new.type_name.rpartition(".")[2] != old.type_name.rpartition(".")[2]:
         problem = f"the enum is {old.type_name[1:]} in {WRITER}, and {READER} reads its numbers as {new.type_name[1:]}"
         yield Mismatch("ENUM_TYPE_CHANGED", path, problem)

@@ -147,6 +147,12 @@ def test_the_scale_that_connect_gives_a_protobuf_decimal():
     assert places(money(2), money(2)) == []
 
 
+def test_a_group_that_becomes_a_message():
+    group = proto("optional group G = 1 { optional int32 a = 2; }", "proto2")
+    message = proto("message G { optional int32 a = 2; } optional G g = 1;", "proto2")
+    assert [(hazard.kind, hazard.path) for hazard in hazards(message, [(1, group)])] == [("GROUP_CHANGED", "M.g")]
+
+
 def test_protobuf_defaults():
     def field(default):
         return proto(f"optional int32 a = 1 {default};", "proto2")
