@@ -1,18 +1,27 @@
 """Keys or values that are decoded with a chosen schema file.
 
-Avro data does not name its fields, so another version of the schema swaps values without an error. An Avro file is
-therefore compared with the schema of a record's id. Masking rules find fields by name, so under rules for fields every
-file must be the record's own schema, or the file that is set with the rules.
+Avro and Protobuf data do not name their fields, so another version of the schema swaps values without an error. A file
+is therefore compared with the schema of a record's id. Masking rules find fields by name, so under rules for fields
+every file must be the record's own schema, or the file that is set with the rules.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 from uuid import UUID
 
 from logctl.admin.records.masks import has_field_rules
 from logctl.admin.records.record_view import unmasking_file
-from logctl.admin.records.schemas import RecordSchemas, UnusableSchema, decoded_json, identified, unchecked_id
+from logctl.admin.records.schemas import (
+    AmbiguousData,
+    RecordSchemas,
+    UnusableSchema,
+    decoded_json,
+    decodes,
+    identified,
+    unchecked_id,
+)
 from logctl.admin.records.text import DecodedJson, DescribedBytes
 from logctl.common.errors import LogctlError
 from logctl.schemas.codecs.id_headers import id_header
@@ -24,6 +33,8 @@ if TYPE_CHECKING:
     from logctl.wire.records import Record
 
 _IDS_KEPT: Final = 4096
+_LIKELY_ID_MAX: Final = (1 << 24) - 1
+"""The registry is not asked for a higher id of data that fits the file without an id."""
 
 
 class FileReading:
@@ -40,8 +51,9 @@ class FileReading:
         self._needs_id = self._is_masked and is_bound and not file.reads_like(own)
         if self._needs_id and not schemas.has_registry:
             raise self._refusal("no schema registry is known")
-        self._writers: dict[int | UUID, RegisteredCodec | None] = {}
-        self._warned: set[int | None] = set()
+        self._writers: dict[int | UUID, tuple[RegisteredCodec | None, bool]] = {}
+        self._warned: set[str] = set()
+        self._has_unchecked_id = False
         self.warnings: list[str] = []
         """For the caller to print and clear."""
 
@@ -54,47 +66,75 @@ class FileReading:
         schema, payload = identified(data if header is None else DescribedBytes.of(data, self._part, header))
         if header is None and not self._needs_id:
             try:  # data without a schema id may begin with a zero byte by chance
-                return decoded_json(avro_json, self._file.plain, data, None)
+                plain = decoded_json(avro_json, self._file.plain, data, None)
             except ValueError:
                 if schema is None:
                     raise
+            else:
+                self._check_unambiguous(schema, payload)
+                return plain
         if schema is None:
             raise self._refusal("a record has no schema id")
         if schema not in self._writers:
             if len(self._writers) >= _IDS_KEPT:
                 self._writers.clear()
-            self._writers[schema] = self._other_writer(schema)
-        if (writer := self._writers[schema]) is not None:
-            return decoded_json(avro_json, writer.codec, payload, writer.id)
+            self._writers[schema] = self._writer(schema)
+        writer, differs = self._writers[schema]
+        if writer is not None and differs:
+            return self._by_writer(writer, payload, avro_json)
+        if writer is not None and writer.schema.ambiguity:
+            decodes(writer.codec, payload)  # the codec warns of ambiguous message indexes
         return decoded_json(avro_json, self._file.after_id, payload, None)
 
-    def _other_writer(self, schema: int | UUID) -> RegisteredCodec | None:
-        """Return the schema of the id or guid if that takes the place of the file."""
-        if self._file.schema_type != "AVRO" and not self._is_masked:
-            return None
+    def _check_unambiguous(self, schema: int | UUID | None, payload: bytes) -> None:
+        """Warn if data that fits the file also fits the id of its first bytes. Under masking rules for fields, raises
+        AmbiguousData instead."""
+        if not (isinstance(schema, int) and schema <= _LIKELY_ID_MAX and payload and self._schemas.has_registry):
+            return
+        with suppress(LogctlError):
+            if decodes(self._schemas.of_id(schema).codec, payload):
+                if self._is_masked:
+                    raise AmbiguousData
+                self._warn(
+                    f"some {self._part}s are ambiguous: they fit both {self._location} and a schema id of the "
+                    "registry, and are decoded with the file"
+                )
+
+    def _writer(self, schema: int | UUID) -> tuple[RegisteredCodec | None, bool]:
+        """Return the schema of the id or guid, if the registry gives it, and whether the file differs from it."""
         try:
             writer = self._schemas.of_id(self._schemas.id_of(schema))
         except LogctlError as error:
             if self._needs_id:
                 raise self._refusal(error.message) if isinstance(error, UnusableSchema) else error from None
-            if self._file.schema_type == "AVRO":
-                self._warn(None, unchecked_id(self._location, error.message))
-            return None
-        if self._file.is_schema_of(writer):
-            return None
-        if self._is_masked:
+            if not self._has_unchecked_id and (self._file.schema_type == "AVRO" or self._schemas.has_registry):
+                self._has_unchecked_id = True
+                self._warn(unchecked_id(self._location, error.message))
+            return None, False
+        differs = not self._file.is_schema_of(writer)
+        if differs and self._is_masked:
             raise unmasking_file(self._location, self._part, f"differs from the record's schema, id {writer.id}")
-        self._warn(
-            writer.id,
+        return writer, differs
+
+    def _by_writer(self, writer: RegisteredCodec, payload: bytes, avro_json: bool) -> DecodedJson:
+        """Decode with a schema that differs from the file, and warn unless a Protobuf file gives the same result."""
+        warning = (
             f"{self._location} differs from the schema with the id {writer.id}; "
-            f"{self._part}s with that id are decoded with the registry's schema",
+            f"{self._part}s with that id are decoded with the registry's schema"
         )
-        return writer
+        if self._file.schema_type == "PROTOBUF" and warning not in self._warned:
+            with suppress(ValueError):
+                of_writer = decoded_json(avro_json, writer.codec, payload, writer.id)
+                of_file = decoded_json(avro_json, self._file.after_id, payload, None)
+                if (of_file, of_file.message) == (of_writer, of_writer.message):
+                    return of_file
+        self._warn(warning)
+        return decoded_json(avro_json, writer.codec, payload, writer.id)
 
     def _refusal(self, reason: str) -> LogctlError:
         return unmasking_file(self._location, self._part, f"cannot be checked, because {reason}")
 
-    def _warn(self, schema_id: int | None, warning: str) -> None:
-        if schema_id not in self._warned:
-            self._warned.add(schema_id)
+    def _warn(self, warning: str) -> None:
+        if warning not in self._warned:
+            self._warned.add(warning)
             self.warnings.append(warning)

@@ -43,6 +43,14 @@ class SchemaUnavailable(ValueError):
         self.cause = cause
 
 
+class AmbiguousData(ValueError):
+    """The data fits both a schema file and the schema of the id that its first bytes spell. The message quotes no data,
+    not even the id."""
+
+    def __init__(self) -> None:
+        super().__init__("the data is ambiguous: it fits both the schema file and a schema id of the registry")
+
+
 class UnusableSchema(OperationFailed):
     """The registry lacks the schema, or the schema is invalid."""
 
@@ -127,18 +135,22 @@ class RecordSchemas:
         return self._with_codec(data, partial(decoded_json, avro_json))
 
     def _with_codec(self, data: bytes, use: Callable[[Codec, bytes, int | None], _Found]) -> _Found:
-        """Data without an id header may begin with a zero byte by chance, so the file also gets its turn."""
+        """Data without an id header may begin with a zero byte by chance, so the file also gets its turn. Raises
+        AmbiguousData if both fit."""
         schema, payload = identified(data)
         file, has_header = self._file_of(data), _header(data) is not None
         if self.has_registry and schema is not None and (payload or has_header or file is None):
             try:
                 registered = self._registered(schema)
-                return use(registered.codec, payload, registered.id)
+                result = use(registered.codec, payload, registered.id)
             except ValueError as error:
                 if file is not None and not has_header and not isinstance(error, SchemaUnavailable):
                     with suppress(ValueError):
                         return use(file.plain, data, None)
                 raise
+            if file is not None and not has_header and file.schema_type == "AVRO" and decodes(file.plain, data):
+                raise AmbiguousData  # only Avro data can begin with a zero byte
+            return result
         if file is None:
             raise ValueError(_NO_ID)
         if schema is None:
@@ -236,6 +248,15 @@ def identified(data: bytes) -> tuple[int | UUID | None, bytes]:
     if len(data) >= _HEADER_BYTES and data[0] == 0:
         return int.from_bytes(data[1:_HEADER_BYTES]), data[_HEADER_BYTES:]
     return None, data
+
+
+def decodes(codec: Codec, payload: bytes) -> bool:
+    """Return whether the payload fits the codec's schema."""
+    try:
+        codec.decode(payload)
+    except (ValueError, RecursionError):
+        return False
+    return True
 
 
 def _keep(cache: dict[Any, Any], key: object, value: object) -> None:

@@ -14,9 +14,9 @@ from logctl.admin.contexts.record_settings import RecordSettings, record_setting
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.internal_topics import internal_reader
-from logctl.admin.records.masks import MASK
+from logctl.admin.records.masks import MASK, has_field_rules
 from logctl.admin.records.record_view import record_view
-from logctl.admin.records.schemas import RecordSchemas, SchemaUnavailable
+from logctl.admin.records.schemas import AmbiguousData, RecordSchemas, SchemaUnavailable
 from logctl.admin.records.text import DecodedJson, Forms, MaskedPayload, Undecodable
 from logctl.admin.records.topic_formats import TopicFormat
 from logctl.admin.wording import counted
@@ -28,6 +28,10 @@ if TYPE_CHECKING:
     from logctl.admin.records.browse import Record
     from logctl.cli.record.schema_options import SchemaReading
     from logctl.client.consumer import ConsumeOptions, Delivered
+
+
+class _MaskedAmbiguity(Undecodable):
+    """The mask in place of ambiguous data, in which masking rules cannot find their fields."""
 
 
 class RecordDecoding:
@@ -60,6 +64,7 @@ class RecordDecoding:
         self._parts = parts
         self._schemas = view.schemas
         self._masked = view.masked
+        self._masked_parts = [part for part in parts if has_field_rules(settings.masks, part)]
         self._left_out: list[Record] = []
         self._failures = 0
 
@@ -70,7 +75,7 @@ class RecordDecoding:
 
         def keep_or_note(record: Record) -> bool:
             is_kept = keep(record)
-            if not is_kept and Undecodable in (type(record.key), type(record.value)):
+            if not is_kept and any(isinstance(data, Undecodable) for data in (record.key, record.value)):
                 self._left_out.append(record)
             return is_kept
 
@@ -97,6 +102,11 @@ class RecordDecoding:
             return None if data is None else self._schemas.decode(data, avro_json=self._avro_json)
         except SchemaUnavailable as error:
             raise error.cause from None
+        except AmbiguousData as error:
+            if part in self._masked_parts:
+                return _MaskedAmbiguity.of(MaskedPayload(MASK.encode()), str(error))
+            flag = "--key-schema-file" if part == "key" else "--schema-file"
+            return Undecodable.of(getattr(stored, part), f"{error}; {flag} chooses the file")
         except ValueError as error:
             return Undecodable.of(getattr(stored, part), str(error))
 
@@ -144,6 +154,8 @@ def _file_readings(
 
 def _after_masks(decoded: bytes | None, masked: bytes | None) -> bytes | None:
     """Masked JSON loses its schema id, and a reason could quote masked data."""
+    if isinstance(decoded, _MaskedAmbiguity):
+        return decoded
     if masked is not None and isinstance(decoded, Undecodable):
         return Undecodable.of(masked, "the reason is not shown, because it could reveal masked data")
     if masked is decoded or masked is None or not isinstance(decoded, DecodedJson):

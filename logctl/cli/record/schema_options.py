@@ -63,7 +63,7 @@ SchemaFile = Annotated[
         "FILE[:MESSAGE]",
         "The values have this local schema: .proto, a descriptor set, or Avro. Data is read with or without a schema "
         "id, and written without, unless --schema-id is given. If a registry is known, that id must name the same "
-        "schema, and Avro is read with the schema of its id. Example: shop.proto:Order.",
+        "schema, and data is read with the schema of its id. Example: shop.proto:Order.",
     ),
 ]
 KeySchemaFile = Annotated[

@@ -318,6 +318,33 @@ def test_an_avro_file_is_compared_with_the_schema_of_the_id(logctl, record, regi
         assert (unchecked.code, unchecked.out, unchecked.err.count("not checked")) == (0, PAYMENT * 3, 1)
 
 
+def test_a_protobuf_file_is_compared_with_the_schema_of_the_id(record, registry, topic, schema_files):
+    register_own(registry, topic, "proto")
+    for place in ("prefix", "prefix", "header"):
+        assert record("produce", topic, "--encode", "--schema-id-in", place, stdin=PAYMENT).code == 0
+    Path("wider.proto").write_text(Path("own.proto").read_text().replace("= 2;", "= 2; int32 n = 4;"))
+    for file in ("own.proto", "wider.proto"):
+        assert record("consume", topic, "--schema-file", file) == (0, PAYMENT * 3, "")
+    other = record("consume", topic, "--schema-file", "other.proto:Pay")
+    assert (other.code, other.out, other.err.count("other.proto")) == (0, PAYMENT * 3, 1)
+
+
+def test_data_that_fits_a_file_and_a_schema_id_is_not_guessed(record, registry, topic, schema_files):
+    fields = [{"name": "head", "type": {"type": "fixed", "name": "Head", "size": 5}}]
+    fields += [{"name": name, "type": "string"} for name in ("pin", "note")]
+    Path("bare.avsc").write_text(json.dumps({"type": "record", "name": "Bare", "fields": fields}))
+    register_own(registry, topic, "avsc")
+    assert record("produce", topic, "--encode", stdin=PAYMENT).code == 0
+    configured, flag = ("-X", "logctl.schema.location=bare.avsc"), ("--schema-file", "bare.avsc")
+    undecided = record("consume", topic, "--decode", *configured)
+    assert (undecided.code, "ambiguous" in undecided.err, "card" in undecided.out) == (4, True, False)
+    chosen = record("consume", topic, *flag)
+    assert (chosen.code, json.loads(chosen.out)["pin"], chosen.err.count("bare.avsc")) == (0, "4111", 1)
+    for flags in (configured, ("--decode", *configured), flag, (*flag, *configured)):
+        for rule in ("$.pin", "$.card"):
+            assert record("consume", topic, *flags, "-X", f"logctl.mask={rule}").out == "***\n"
+
+
 @pytest.mark.parametrize("extension", ["avsc", "proto"])
 def test_a_file_must_be_the_schema_of_the_written_id(logctl, record, registry, topic, schema_files, extension):
     flags = "produce", topic, "--schema-id", register_own(registry, topic, extension), "--schema-file"

@@ -13,6 +13,7 @@ import numpy as np
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
+from logctl.admin.records.masks import has_field_rules
 from logctl.admin.records.record_fields import KEY, VALUE
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
@@ -23,10 +24,10 @@ from logctl.client.routing import refusal
 from logctl.client.time_search import resolve
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.file_schemas import FileSchemas
+from logctl.services.sql.admin.file_schemas import FileSchemas, with_prefix
 from logctl.services.sql.admin.masking import chunk_masker, masking_rules
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
-from logctl.services.sql.model.schemas import MaskedSchemas, SqlSchemas
+from logctl.services.sql.model.schemas import FILE_PREFIXES, MaskedSchemas, SqlSchemas
 from logctl.wire import errors
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.special_timestamps import LATEST
@@ -42,6 +43,8 @@ _SAMPLED_PARTITIONS: Final = 3
 _SAMPLED_RECORDS: Final = 50
 """At each end of a partition."""
 _KEPT_BLOCK_BYTES: Final = 31 << 20
+_UNDECODABLE: Final = b"\xff"
+"""No text and no schema id begins with this byte, so masking rules hide all of such a payload."""
 
 
 class RecordParts(NamedTuple):
@@ -89,6 +92,10 @@ class AdhocReads:
             masks_keys=any(rule.startswith(f"{KEY}:") for rule in masking_rules(session, options)),
         )
         self._masked = chunk_masker(session, options, lambda: self.schemas, self._files.codecs)
+        rules = masking_rules(session, options)
+        self._masked_parts = [part for part in self._files.locations if has_field_rules(rules, part)]
+        self._sources: dict[tuple[str, str], set[str]] = {}
+        """By topic and part: which of 'file' and 'registry' alone decoded a payload of the sample."""
         self._secret = os.urandom(16)
         self._held: dict[str, dict[TopicPartition, Range]] = {}
         self._high_watermarks: dict[TopicPartition, int] = {}
@@ -127,11 +134,17 @@ class AdhocReads:
         if not self._files.locations:
             return ()
         fits: dict[str, list[bool]] = {part: [] for part in self._files.locations}
+        sources: dict[str, set[str]] = {part: set() for part in fits}
+        parts = RecordParts(KEY in fits, VALUE in fits)
         for spans in sample_spans(self.spans(topic, ReadBounds())):
-            for chunk in self._stored_chunks(spans, RecordParts(KEY in fits, VALUE in fits), is_sample=True):
+            for stored in self._stored_chunks(spans, parts, is_sample=True):
+                chunk = self._with_header_ids(stored, parts)
                 for part in fits:
                     fits[part] += self._files.fits(chunk, part)
+                    if self._files.registry_fits(stored, part, seeks_certain=True).has_certain:
+                        sources[part].add("registry")
         for part, results in fits.items():
+            self._sources[topic, part] = sources[part] | ({"file"} if any(results) else set())
             if 0 < 2 * sum(results) < len(results):
                 file, share = self._files.locations[part], f"{sum(results)} of {len(results)} sampled {part}s"
                 self.notices[f"topic {topic}: the schema file {file} is not used, because it fits only {share}"] = None
@@ -211,15 +224,45 @@ class AdhocReads:
     ) -> Iterator[MaskedChunk]:
         """A sample does not count as progress."""
         with closing(self._stored_chunks(spans, parts, is_sample=is_sample)) as chunks:
-            for chunk in chunks:
-                for part in parts.file_parts:
-                    chunk = self._files.with_ids(chunk, part) if getattr(parts, f"{part}s") else chunk
+            for stored in chunks:
+                chunk = self._with_header_ids(stored, parts)
+                for part in self._files.locations:
+                    if getattr(parts, f"{part}s"):
+                        chunk = self._files.with_ids(chunk, part) if part in parts.file_parts else chunk
+                        chunk = self._disambiguated(next(iter(spans))[0], stored, chunk, part, parts, is_sample)
                 self.notices |= self._files.notices
                 if self._masked is None:
                     yield MaskedChunk(chunk, None)
                 else:
                     masked, schemas = self._masked.mask(chunk)
                     yield MaskedChunk(masked, self._key_ids(chunk.keys) if with_key_ids else None, schemas)
+
+    def _disambiguated(
+        self, topic: str, stored: RecordChunk, chunk: RecordChunk, part: str, parts: RecordParts, is_sample: bool
+    ) -> RecordChunk:
+        """Return the chunk with a decision on the payloads that fit both the file and a schema id. Masking rules for
+        fields hide such payloads whole. Raises OperationFailed if a strict query's sample does not decide."""
+        sources, is_masked = self._sources.get((topic, part)), part in self._masked_parts
+        if not is_masked and sources in (None, {"registry"}):  # a declared stream has no sample, and no file
+            return chunk
+        if not (ambiguous := self._files.registry_fits(stored, part).ambiguous):
+            return chunk
+        if is_masked:
+            return with_prefix(chunk, part, _UNDECODABLE, ambiguous)
+        if sources == {"file"} and part in parts.file_parts:
+            return with_prefix(chunk, part, FILE_PREFIXES[part][0], ambiguous)
+        if not is_sample:
+            file = self._files.locations[part]
+            problem = f"topic {topic}: some {part}s are ambiguous: they fit both {file} and a schema id of the registry"
+            if self.options.strict:
+                raise OperationFailed(problem, "query a topic of the registry in a context without the schema file")
+            self.notices[f"{problem}, and are decoded with the registry's schema"] = None
+        return chunk
+
+    def _with_header_ids(self, chunk: RecordChunk, parts: RecordParts) -> RecordChunk:
+        if not (parts.with_ids and chunk.id_headers is not None and self.has_registry):
+            return chunk
+        return self.schemas.with_ids(chunk, [part for part in (KEY, VALUE) if getattr(parts, f"{part}s")])
 
     def _stored_chunks(
         self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool
@@ -242,11 +285,7 @@ class AdhocReads:
                 if not is_sample:
                     self.offsets_read += sum(reader.positions.values()) - before
                     reader.fetch_bytes = min(_FETCH_BYTES, 16 * reader.fetch_bytes)
-                for _, chunk in polled:
-                    if parts.with_ids and chunk.id_headers is not None and self.has_registry:
-                        wanted = [part for part, is_read in (("key", parts.keys), ("value", parts.values)) if is_read]
-                        chunk = self.schemas.with_ids(chunk, wanted)
-                    yield chunk
+                yield from (chunk for _, chunk in polled)
 
     def _key_ids(self, keys: BinaryColumn) -> BinaryColumn:
         return BinaryColumn.from_list(

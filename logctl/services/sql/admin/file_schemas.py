@@ -1,18 +1,19 @@
 """Local schema files for ad-hoc queries.
 
 A payload that a file describes gets a schema id that no registry has, and is then read like a registry's. A context's
-file is not meant for every topic, so a sample decides whether it is used for a topic. JSON objects and payloads that
-the registry decodes never go to the file.
+file is not meant for every topic, so a sample decides whether it is used for a topic. JSON objects never go to the
+file. Avro data may begin like a schema id, so the sample also decides on payloads that fit both the file and the
+registry's schema.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 from logctl.admin.contexts.record_settings import RecordSettings
-from logctl.admin.records.schemas import unchecked_id
+from logctl.admin.records.schemas import decodes, unchecked_id
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.services.sql.model.formats.json_rewriting import is_json
@@ -21,6 +22,14 @@ from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.records import read_header_section
 
 _HEADER_BYTES: Final = 5
+
+
+class RegistryFits(NamedTuple):
+    """`ambiguous`: by row, the payloads that fit both the file and the schema id of their first bytes.
+    `has_certain`: another payload is certainly the registry's."""
+
+    ambiguous: dict[int, bytes]
+    has_certain: bool
 
 
 class FileSchemas:
@@ -52,6 +61,25 @@ class FileSchemas:
         candidates = self._candidates(chunk, payloads, part)
         return [any(map(self._decodes, forms)) for row, forms in candidates if payloads[row]]
 
+    def registry_fits(self, chunk: RecordChunk, part: str, *, seeks_certain: bool = False) -> RegistryFits:
+        """Compare the registry with the file on a chunk as stored. `has_certain` needs `seeks_certain`."""
+        plain = FILE_PREFIXES[part][0]
+        if self.codecs[int.from_bytes(plain)].schema_type != "AVRO" or (registry := self._registry()) is None:
+            return RegistryFits({}, False)  # only Avro data can begin with a zero byte
+        sections = [None] * chunk.rows if chunk.id_headers is None else chunk.id_headers.to_list()
+        rows, has_certain = [], False
+        for row, (payload, section) in enumerate(zip(getattr(chunk, f"{part}s").to_list(), sections, strict=True)):
+            if section and id_header(read_header_section(section), part) is not None:
+                has_certain = True
+            elif payload is not None and len(payload) >= _HEADER_BYTES and payload.startswith(b"\0\0"):
+                fits_file = self._decodes(plain + payload)
+                if fits_file or seeks_certain:
+                    rows.append((row, payload, fits_file))
+        errors = registry.to_json(BinaryColumn.from_list([payload for _, payload, _ in rows])).errors if rows else ()
+        fitting = [entry for index, entry in enumerate(rows) if index not in errors]
+        ambiguous = {row: payload for row, payload, fits_file in fitting if fits_file}
+        return RegistryFits(ambiguous, has_certain or len(ambiguous) < len(fitting))
+
     def with_ids(self, chunk: RecordChunk, part: str) -> RecordChunk:
         """Return the chunk with the file's ids in front of the payloads of this part."""
         payloads, (plain, after_id) = getattr(chunk, f"{part}s").to_list(), FILE_PREFIXES[part]
@@ -60,8 +88,7 @@ class FileSchemas:
             payloads[row] = forms[0] if is_certain else next(filter(self._decodes, forms), payloads[row])
             if not is_certain and payloads[row] == forms[-1] and forms[-1].startswith(after_id):
                 self._note_unchecked(part)
-        column = BinaryColumn.from_list(payloads)
-        return chunk._replace(keys=column) if part == "key" else chunk._replace(values=column)
+        return _with_payloads(chunk, part, payloads)
 
     def _note_unchecked(self, part: str) -> None:
         if self.codecs[int.from_bytes(FILE_PREFIXES[part][1])].schema_type == "AVRO":
@@ -91,8 +118,17 @@ class FileSchemas:
             yield from ((row, [plain + payload, after_id + payload[_HEADER_BYTES:]]) for row, payload in with_id)
 
     def _decodes(self, payload: bytes) -> bool:
-        try:
-            self.codecs[int.from_bytes(payload[:_HEADER_BYTES])].codec.decode(payload[_HEADER_BYTES:])
-        except (ValueError, RecursionError):
-            return False
-        return True
+        return decodes(self.codecs[int.from_bytes(payload[:_HEADER_BYTES])].codec, payload[_HEADER_BYTES:])
+
+
+def with_prefix(chunk: RecordChunk, part: str, prefix: bytes, payloads: dict[int, bytes]) -> RecordChunk:
+    """Return the chunk with these payloads, given by row, behind the prefix."""
+    rows = getattr(chunk, f"{part}s").to_list()
+    for row, payload in payloads.items():
+        rows[row] = prefix + payload
+    return _with_payloads(chunk, part, rows)
+
+
+def _with_payloads(chunk: RecordChunk, part: str, payloads: list[bytes | None]) -> RecordChunk:
+    column = BinaryColumn.from_list(payloads)
+    return chunk._replace(keys=column) if part == "key" else chunk._replace(values=column)

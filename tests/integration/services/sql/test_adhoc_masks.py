@@ -78,6 +78,11 @@ def target():
         topics["framed"] = [b"\0\0\0\0\x63\0" + order for order in ORDERS]
         topics["bare_avro"] = [b"\0\x084111", b"\2\x084111", b"broken"]
         topics["dayless"] = [topics["pb"][0] + b'"\x04\x08\x01\x10\x02']
+        pair = Schema(json.dumps(record_type("Pair", pin="int", qty="int")), "AVRO")
+        prefix = b"\0" + client.register_schema("pair-value", pair).to_bytes(4)
+        both, of_file, of_registry = prefix + b"\x0a\x0c", b"\2" * 7, topics["av"][0]
+        topics |= {"both_only": [both], "both_file": [both, of_file], "both_registry": [both, of_registry]}
+        topics["both_mixed"] = [both, of_file, of_registry]
         fill(node.bootstrap_servers, "bare", [(ORDERS[0], order) for order in ORDERS])
         for topic, values in topics.items():
             fill(node.bootstrap_servers, topic, [(None, value) for value in values])
@@ -185,6 +190,34 @@ def test_avro_data_that_begins_like_a_schema_id_is_read_by_the_file(target, tmp_
 def test_a_file_changes_no_other_topic(target, tmp_path, topic, masks):
     text = f"SELECT * FROM {topic}"
     assert answered(with_file(target, tmp_path), text, *masks) == answered(target, text, *masks)
+
+
+@pytest.fixture
+def seven(target, tmp_path):
+    """Return the target with a file that also fits the prefix and the data of the registry's schema Pair."""
+    (tmp_path / "seven.avsc").write_text(json.dumps(record_type("Seven", **dict.fromkeys("abcdefg", "int"))))
+    return target._replace(properties=(f"logctl.schema.location={tmp_path / 'seven.avsc'}",))
+
+
+def test_other_records_tell_whether_the_file_or_the_id_applies(seven):
+    assert answered(seven, "SELECT f FROM both_file", strict=True)[:2] == ([(5,), (1,)], [])
+    assert answered(seven, "SELECT pin FROM both_registry", strict=True)[:2] == ([(5,), (None,)], [])
+
+
+@pytest.mark.parametrize("topic", ["both_only", "both_mixed"])
+def test_an_ambiguous_record_has_a_notice(seven, topic):
+    text = f"SELECT max(pin) FROM {topic}"
+    rows, [notice], _ = answered(seven, text)
+    assert (rows, "seven.avsc" in notice) == ([(5,)], True)
+    with pytest.raises(OperationFailed, match="ambiguous"):
+        answered(seven, text, strict=True)
+
+
+@pytest.mark.parametrize("rule", ["value:$.f", "value:$.pin"])
+@pytest.mark.parametrize("topic", ["both_only", "both_file", "both_registry"])
+def test_an_ambiguous_record_is_masked_whole(seven, topic, rule):
+    [row] = answered(seven, f"SELECT *, _value FROM {topic} WHERE _offset = 0", rule)[0]
+    assert (row[-1], 5 in row) == ("***", False)
 
 
 def test_a_flag_s_file_is_refused_under_saved_field_rules(target, tmp_path):

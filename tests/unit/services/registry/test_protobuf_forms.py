@@ -16,13 +16,16 @@ from google.protobuf.message_factory import GetMessageClass
 from support.clusters.registry import running_registry
 from support.clusters.subjects import logctl
 
+from logctl.admin.contexts.record_settings import RecordSettings
 from logctl.admin.records.encoding import PayloadEncoder, SchemaChoice
+from logctl.admin.records.file_reading import FileReading
 from logctl.admin.records.schemas import RecordSchemas
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.codecs.schema_files import codecs_of_file
 from logctl.schemas.formats import parse
 from logctl.schemas.protobuf.descriptors import pool_of
 from logctl.security.http_json import JsonService
+from logctl.wire.records import Record
 
 RELEASED = json.loads((Path(__file__).parents[3] / "released/f93c5efa/protobuf.json").read_text())["cases"]
 MESSAGES = "message Created { string who = 1; } message Cancelled { string reason = 1; }"
@@ -207,6 +210,20 @@ def test_records_with_an_ambiguous_index_are_warned_of_once(registry, subject):
     assert all(word in writing for word in ("3000", "shop.Outer.Cancelled"))
     with pytest.raises(ValueError, match=r"Java .* shop\.Outer\.Created"):
         schemas.decode(prefix + b"\4\0\0")
+
+
+@pytest.mark.parametrize("text", [TEXT, TEXT.replace("who", "name")], ids=["same", "other"])
+def test_an_ambiguous_index_is_warned_of_beside_a_schema_file(registry, subject, tmp_path, text):
+    store_as_f93c5efa(registry, subject, schema_id := 4000 + len(text))
+    warnings, schemas = [], RecordSchemas()
+    schemas.use_registry(JsonService("the schema registry", [registry.url]), 60, warnings.append)
+    (tmp_path / "outer.proto").write_text(text)
+    location = f"{tmp_path / 'outer.proto'}:Created"
+    reading = FileReading("value", location, codecs_of_file(location), schemas, RecordSettings())
+    record = Record(0, 0, None, b"\0" + schema_id.to_bytes(4) + b"\4\0\2\n\1x", ())
+    assert [reading.decode(record, False) for _ in range(2)] == [b'{"who":"x"}'] * 2
+    [warning] = warnings
+    assert "shop.Outer.Cancelled" in warning
 
 
 def test_the_text_of_java_finds_a_file_with_a_map_and_a_oneof_before_other_fields(registry, subject):
