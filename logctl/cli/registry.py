@@ -39,8 +39,9 @@ _UnrelatedGroups = Annotated[
         "--unrelated-group",
         metavar="GROUP",
         help="Kafka group of a Karapace or Confluent registry that uses another topic; repeatable. While such a "
-        "registry runs in any other group that this login may describe, writes are refused, unless only logctl has "
-        "written to the schemas topic.",
+        "registry runs in any other group that this login may describe, writes are refused; if only logctl has "
+        "written to the schemas topic, the log warns instead. A registry that is not seen in time can still give an "
+        "id twice, which the log and `logctl cluster health` then name.",
     ),
 ]
 _SessionTimeout = Annotated[

@@ -288,15 +288,19 @@ class SchemaRegistryClient:
             return bool(self._field(self._call("GET", "/v1/metadata/version"), "commitId", str) == "logctl")
         return False
 
-    def write_problem(self) -> OperationFailed | None:
-        """Why a logctl registry cannot write. None also from other registries, which have no such status."""
+    def problems(self) -> tuple[OperationFailed | None, list[str]]:
+        """Returns why a logctl registry cannot write, and a sentence for each id that it has seen given twice. Other
+        registries have no such status."""
         try:
-            found = self._call("GET", "/v1/logctl/status")
+            status = self._call("GET", "/v1/logctl/status")
         except (OperationFailed, AccessDenied):
-            return None
-        if not isinstance(found, dict) or found.get("writable") is not False:
-            return None
-        return OperationFailed(str(found.get("cause")), str(found.get("hint") or ""))
+            return None, []
+        if not isinstance(status, dict):
+            return None, []
+        refusal = OperationFailed(str(status.get("cause")), str(status.get("hint") or ""))
+        conflicts = status.get("idConflicts")
+        sentences = list(map(str, conflicts)) if isinstance(conflicts, list) else []
+        return refusal if status.get("writable") is False else None, sentences
 
     # -- requests ------------------------------------------------------------------------------------------------------
 

@@ -45,6 +45,7 @@ class ServiceCode(Enum):
     LOCAL_DOWN = auto()
     LOCAL_PROBLEM = auto()
     WRITES_FAIL = auto()
+    WRONG_DATA = auto()
 
 
 class HealthWithServices:
@@ -178,6 +179,7 @@ def _service_cause(finding: HealthFinding, check: ServiceCheck) -> Cause:
     is_local = has_problem or finding.code is ServiceCode.LOCAL_DOWN
     if is_local:
         remedy = read_remedy(f"show the log of {finding.subject}", ["service", "logs", finding.name])
+    has_problem = has_problem or finding.code is ServiceCode.WRONG_DATA
     state = "refuses writes" if cannot_write else "has a problem" if has_problem else "does not answer"
     title = f"The {check.title} {state}"
     if check.name not in KINDS and is_local:  # another instance may do the work

@@ -45,6 +45,8 @@ class RegistryState:
         self.removals = 0
         """Counts permanent deletions. After one, a reference may come to mean another schema."""
         self.by_id: dict[int, list[Version]] = {}
+        self.contested_ids: dict[int, list[Version]] = {}
+        """The versions, also replaced versions, that have stored different texts under one id."""
         self.by_guid: dict[str, list[Version]] = {}
         self.by_content: dict[Content, list[Version]] = {}
         self._computed_guids: dict[str, Content] | None = None
@@ -123,7 +125,9 @@ class RegistryState:
                     self._remove(subject, version.version)
 
     def _put(self, version: Version) -> None:
-        self._remove(version.subject, version.version)
+        if (holders := self.by_id.get(version.id)) and holders[-1].content[:3] != version.content[:3]:
+            self.contested_ids.setdefault(version.id, [holders[-1]]).append(version)
+        self._unlist(version.subject, version.version)
         self.subjects.setdefault(version.subject, {})[version.version] = version
         self.by_id.setdefault(version.id, []).append(version)
         self.by_guid.setdefault(version.guid, []).append(version)
@@ -136,6 +140,14 @@ class RegistryState:
                 self._computed_guids.setdefault(guid, version.content)
 
     def _remove(self, subject: str, number: int) -> None:
+        version = self.subjects.get(subject, {}).get(number)
+        if version is not None and (rivals := self.contested_ids.pop(version.id, None)):
+            rivals = [rival for rival in rivals if (rival.subject, rival.version) != (subject, number)]
+            if len(rivals) > 1:
+                self.contested_ids[version.id] = rivals
+        self._unlist(subject, number)
+
+    def _unlist(self, subject: str, number: int) -> None:
         version = self.subjects.get(subject, {}).pop(number, None)
         if version is None:
             return

@@ -299,6 +299,8 @@ def _status(find_problem: FindProblem | None) -> Operation:
     async def operation(registry: Registry, request: web.Request) -> Any:
         problem = None if find_problem is None else await find_problem(request)
         fields: dict[str, Any] = {"cause": problem.message, "hint": problem.hint} if problem else {}
+        if registry.id_warnings:
+            fields["idConflicts"] = registry.id_warnings
         if flag(request, "fetchMaxId"):
             fields["maxId"] = registry.state.highest_id
         return {"writable": problem is None, **fields}

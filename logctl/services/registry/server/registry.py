@@ -20,16 +20,18 @@ from logctl.services.registry.server.workers import Workers
 
 _FORMS_PER_JOB: Final = 20
 _MAX_SERIALIZED: Final = 1000
+_ID_CHECK_INTERVAL_S: Final = 1.0
 
 
 class Registry:
     """In the methods, `request.content` is the schema as the client sent it. `lookup_workers` serialize stored
-    schemas, so that a lookup never waits for checks. `warn` gets what was not checked in a stored registration."""
+    schemas, so that a lookup never waits for checks. `warn` gets the warnings for the log."""
 
     def __init__(
         self, store: RegistryStore, workers: Workers, lookup_workers: Workers, warn: Callable[[str], None]
     ) -> None:
         self.store = store
+        self.id_warnings: list[str] = []
         self._warn = warn
         self._workers = workers
         self._lookup_workers = lookup_workers
@@ -105,6 +107,34 @@ class Registry:
                 del cache[next(iter(cache))]
             cache[content] = text
         return cache[content]
+
+    async def id_conflicts(self) -> dict[int, list[str]]:
+        """Returns the versions' names for each contested id whose texts are not spellings of one schema."""
+        conflicts = {}
+        for schema_id, versions in list(self.state.contested_ids.items()):
+            first, *others = contents = [version.content for version in versions]
+            forms = await self._forms_of(contents)
+            if any(
+                (other.schema_type, other.references) != (first.schema_type, first.references)
+                or (first in forms and other in forms and not forms[first].is_spelling_of(forms[other]))
+                for other in others
+            ):
+                conflicts[schema_id] = [f"{version.subject}:{version.version}" for version in versions]
+        return conflicts
+
+    async def watch_ids(self) -> None:
+        """Keeps `id_warnings` up to date, and logs each new warning, until it is cancelled."""
+        while True:
+            with suppress(RegistryError):  # the workers have failed, and are asked again
+                logged = set(self.id_warnings)
+                self.id_warnings = [
+                    f"id {schema_id} was given to different schemas: {', '.join(names)}"
+                    for schema_id, names in (await self.id_conflicts()).items()
+                ]
+                for warning in self.id_warnings:
+                    if warning not in logged:
+                        self._warn(f"Schema {warning}")
+            await asyncio.sleep(_ID_CHECK_INTERVAL_S)
 
     async def _store(self, decision: WriteDecision) -> Any:
         if decision.changes:

@@ -77,6 +77,7 @@ async def _serve(service: Service, settings: ServerSettings, listener: socket.so
             await web.SockSite(runner, listener, ssl_context=settings.tls, backlog=1024).start()
             stack.callback(asyncio.create_task(_take_over_when_elected(store, registry)).cancel)
             stack.callback(asyncio.create_task(store.watch_other_registries()).cancel)
+            stack.callback(asyncio.create_task(registry.watch_ids()).cancel)
             checking = asyncio.create_task(_check_start(service, store))
             stack.callback(checking.cancel)
             await asyncio.wait([checking, *ends], return_when=asyncio.FIRST_COMPLETED)

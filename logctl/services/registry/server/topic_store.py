@@ -19,6 +19,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -54,6 +55,7 @@ from logctl.services.registry.server.other_registries import (
     RegistryGroups,
     is_own_topic,
     running_registries,
+    stop_hint,
 )
 from logctl.services.registry.server.topic_problems import EXPORT_HINT, check_content, missing_right
 from logctl.wire import errors
@@ -62,6 +64,9 @@ from logctl.wire.records import Record
 REFRESH_TIMEOUT_S: Final = 1.0
 _RETRY_S: Final = 0.3
 _INSPECTION_INTERVAL_S: Final = 2.0
+_LISTING_INTERVAL_S: Final = 10.0
+_LISTING_PATIENCE_S: Final = 2.0
+"""How long a write waits for the list of groups."""
 _LOGGED_SKIPS: Final = 20
 _PERMANENT: Final = frozenset(info.name for info in errors.ERRORS.values() if not info.retriable)
 
@@ -109,6 +114,9 @@ class TopicStore:
         self._has_created_topic = False
         self._others = OtherRegistries(settings.topic)
         self._others_lock = asyncio.Lock()
+        self._listing = _ClusterThread(new_client)
+        self._next_listing_s = 0.0
+        self._has_listing_failed = False
         self._threads: list[threading.Thread] = []
         self._changed = asyncio.Event()
         self._skipped = 0
@@ -154,7 +162,8 @@ class TopicStore:
 
     async def close(self) -> None:
         self._lifetime.cancel()
-        for close in (*(thread.join for thread in self._threads), self._writing.close, self._asking.close):
+        closings = (self._writing.close, self._asking.close, self._listing.close)
+        for close in (*(thread.join for thread in self._threads), *closings):
             await asyncio.to_thread(close)
 
     def _start_thread(self, work: Callable[[Cluster], None]) -> None:
@@ -220,6 +229,8 @@ class TopicStore:
         start_offset = self._reader.start_offset
         if not self.loaded.done() and (warning := check_content(state, topic, start_offset, self._skipped)):
             self._log("warning", warning)
+        if not self.loaded.done():
+            state.contested_ids.clear()  # nothing is parsed at the start; the dry run lists these ids
         skipped = f", skipped records: {self._skipped:,}" if self._skipped else ""
         counts = f"schemas: {len(state.by_id):,}, subjects: {len(state.subjects):,}{skipped}"
         self._log("loaded", f"Loaded topic {topic} ({counts})")
@@ -339,26 +350,57 @@ class TopicStore:
 
     # -- other registries --------------------------------------------------------------------------------------------
 
+    @property
+    def _is_own_topic(self) -> bool:
+        foreign_offset = self._reader.foreign_offset
+        return is_own_topic(self.state, foreign_offset) or (self._has_created_topic and foreign_offset < 0)
+
+    @property
+    def _is_alone(self) -> bool:
+        """Whether the last check has found no other registry, and no foreign record has followed."""
+        return self._others.is_observed and self.other_registry is None
+
     async def watch_other_registries(self) -> None:
-        """Runs until it is cancelled."""
+        """Checks for other registries until it is cancelled: often while writes are refused, else as the writer."""
         while True:
+            is_due = self.is_writer and time.monotonic() >= self._next_listing_s
             with suppress(LogctlError):  # the reader reports a cluster that is away
-                await self._check_other_registries()
+                if is_due or not self._is_alone:
+                    await self._check_other_registries()
+                if is_due and self._is_own_topic:
+                    await self._warn_of_other_registries()
+            if is_due:
+                self._next_listing_s = time.monotonic() + _LISTING_INTERVAL_S
             await asyncio.sleep(_INSPECTION_INTERVAL_S)
 
+    async def _warn_of_other_registries(self) -> None:
+        groups, _ = await self._listing.run(self._running_registries)
+        for group in groups.names:
+            message = f"Another schema registry is running in group {group}; {stop_hint(self.settings.topic, group)}"
+            self._log_once(f"group {group}", "warning", message)
+
+    async def _require_no_other_registry(self) -> None:
+        """Lists the groups right before a write. After a failed or slow listing, writes do not wait for another, until
+        a listing of `watch_other_registries` succeeds."""
+        _refuse_writes(self.other_registry)
+        if not self._is_own_topic and not self._has_listing_failed:
+            try:
+                async with asyncio.timeout(_LISTING_PATIENCE_S):
+                    await self._check_other_registries()
+            except (LogctlError, TimeoutError):
+                self._has_listing_failed = True
+            _refuse_writes(self.other_registry)
+
     async def _check_other_registries(self) -> None:
-        """Groups are listed once, and then only while writes are refused. On a topic that no other program has written
-        to, they are not listed: they are presumed to belong to other topics until a foreign record appears."""
+        """Updates `other_registry`. On a topic that no other program has written to, groups are presumed to belong to
+        other topics until a foreign record appears."""
         async with self._others_lock:
-            if self._others.is_observed and self.other_registry is None:
-                return
-            if is_own_topic(self.state, self._reader.foreign_offset) or (
-                self._has_created_topic and self._reader.foreign_offset < 0
-            ):
+            if self._is_own_topic:
                 self._others.observe(RegistryGroups([], {}), self.position)
             else:
-                groups, end = await self._writing.run(self._running_registries)
+                groups, end = await self._listing.run(self._running_registries)
                 self._others.observe(groups, end)
+                self._has_listing_failed = bool(groups.failures)
                 for node, failure in groups.failures.items():
                     message = f"Cannot check broker {node} for the groups of other schema registries: {failure.message}"
                     self._log_once(f"groups of {node}", "warning", message)
@@ -414,7 +456,8 @@ class TopicStore:
         if not self.is_writer or self._lifetime.cancelled:
             raise Retriable(Code.NO_WRITER, "This registry instance is not the leader, and cannot handle writes")
         try:
-            await self._check_other_registries()
+            if not self._is_alone:
+                await self._check_other_registries()
             _refuse_writes(self.other_registry)
             if self._writer is not None and self.has_taken_over and await self.refresh():
                 return
@@ -453,7 +496,7 @@ class TopicStore:
         return TableWriter(cluster, self.settings.topic, self.settings.transactional_id, deadline)
 
     async def append(self, entries: Sequence[Entry]) -> None:
-        _refuse_writes(self.other_registry)
+        await self._require_no_other_registry()
         writer, state, before = self._writer, self.state, self.position
         if writer is None or self._lifetime.cancelled:
             raise Retriable(Code.STORE_FAILED, "This registry instance stopped handling writes during the request")

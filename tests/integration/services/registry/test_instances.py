@@ -335,10 +335,16 @@ def test_a_registry_in_another_group_stops_all_writes_while_it_runs(node: Node, 
             other.close()
             assert registry.client.register("c", AB) == 3
             with other_registry(node, "returned"):
+                refusal = registry.client.send("POST", "/subjects/e/versions", {"schema": avro_record("e")})
+                assert (refusal.code, "group returned" in str(refusal.body)) == (50001, True)
                 write_as_other_registry(node, topic, "d", 4)
-                assert_refuses_writes(node, registry, "group returned", "--dry-run")
+                assert_refuses_writes(node, registry, "another program wrote", "--dry-run")
             assert registry.client.register("e", avro_record("e")) == 5
             assert registry.client.get("/v1/logctl/status") == {"writable": True}
+            write_as_other_registry(node, topic, "f", 5)
+            registry.wait_for_log("id 5 was given to different schemas: e:1, f:1")
+            health = run_command("cluster", "health", "registry", "-b", node.address, "--registry", registry.url)
+            assert (health.code, "e:1" in health.out, "f:1" in health.out) == (1, True, True), health
 
 
 def test_an_unrelated_registry_stops_no_write_but_a_foreign_record_does(node: Node, topic: str, tmp_path: Path) -> None:
@@ -346,6 +352,7 @@ def test_an_unrelated_registry_stops_no_write_but_a_foreign_record_does(node: No
     with other_registry(node, "team"):
         assert dry_run(node, topic) == (0, [("warning", "topic-missing", topic)])
         with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry:
+            registry.wait_for_log("--unrelated-group team")
             assert registry.client.register("a", A) == 1
         assert dry_run(node, topic) == (0, [("warning", "other-registry", "team")])
         write_as_other_registry(node, topic, "b", 2)

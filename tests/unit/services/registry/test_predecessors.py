@@ -115,7 +115,17 @@ def test_a_client_keeps_the_version_that_has_its_order_of_keys() -> None:
 
 def test_an_id_with_two_schemas_is_a_problem_but_two_spellings_are_none() -> None:
     records = [stored("a", 1, '"int"'), stored("b", 1, '"long"'), stored("c", 2, '"null"')]
-    assert TakenOver([*records, stored("d", 2, '{"type": "null"}')]).problems() == [("id 1", "id-conflict")]
+    taken = TakenOver([*records, stored("d", 2, '{"type": "null"}')])
+    assert taken.problems() == [("id 1", "id-conflict")]
+    assert list(asyncio.run(taken.registry.id_conflicts())) == [1]
+
+
+def test_an_id_conflict_includes_a_replaced_version_and_ends_with_the_permanent_deletion() -> None:
+    key, value = stored("a", 1, '"long"')
+    taken = TakenOver([stored("a", 1, '"int"'), (key, value), (key, value)])
+    assert asyncio.run(taken.registry.id_conflicts()) == {1: ["a:1", "a:1"]}
+    taken.state.apply(key.encode(), None)
+    assert asyncio.run(taken.registry.id_conflicts()) == {}
 
 
 @pytest.mark.parametrize("is_compacted", [False, True])
