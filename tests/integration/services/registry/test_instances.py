@@ -29,7 +29,7 @@ from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TableCursor, TableOutdated, TableReader, TableWriter, table_end
 from logctl.client.transactions import TransactionalProducer
-from logctl.common.errors import LogctlError
+from logctl.common.errors import LogctlError, Unreachable
 from logctl.services.registry.model.records import Key
 from logctl.services.registry.model.state import RegistryState
 from logctl.services.registry.server.topic_store import StoreSettings, TopicStore
@@ -361,6 +361,34 @@ def test_an_unrelated_registry_stops_no_write_but_a_foreign_record_does(node: No
             assert registry.client.register("c", AB) == 3
             write_as_other_registry(node, topic, "d", 4)
             assert_refuses_writes(node, registry, "another program wrote", "restart")
+
+
+def test_writes_go_on_when_the_groups_cannot_be_listed(node: Node, topic: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    create_topic(node, topic, "cleanup.policy=compact")
+    write_as_other_registry(node, topic, "a", 1)
+    listings = []
+
+    def fail(*arguments: object) -> None:
+        listings.append(arguments)
+        raise Unreachable("no broker answers")
+
+    async def write_twice() -> None:
+        store = TopicStore(
+            StoreSettings(topic, topic, 10), "http://a", lambda: Client(parse_addresses(node.address)), print
+        )
+        store.start()
+        try:
+            assert await store.until(lambda: store.is_writer, 60)
+            await store.begin()
+            monkeypatch.setattr("logctl.services.registry.server.topic_store.running_registries", fail)
+            for subject in "bc":
+                await store.begin()
+                await store.append([(Key("MODE", subject).encode(), b'{"mode":"READONLY"}')])
+            assert (list(store.state.modes), len(listings) <= 1) == (["b", "c"], True)
+        finally:
+            await store.close()
+
+    asyncio.run(write_twice())
 
 
 def test_a_dry_run_names_the_ids_that_another_registry_deleted(node: Node, topic: str) -> None:
