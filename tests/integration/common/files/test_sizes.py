@@ -37,8 +37,8 @@ def run(line: str, broker: str, file: Path) -> CommandResult:
         ("reassign execute FILE", 64),
         ("group reset billing --from-file FILE", 64),
         (f"{REASSIGN} --generate --broker-list 1 --topics-to-move-json-file FILE", 64),
-        ("topic create --plan FILE", 512),
-        ("record produce orders --raw FILE", 512),
+        ("topic create --plan FILE", 192),
+        ("record produce orders --raw FILE", 128),
         ("apache kafka-dump-log --files FILE", 512),
     ],
 )
