@@ -168,7 +168,7 @@ class SchemaRegistryClient:
 
     def highest_id(self, stored: RegisteredVersion | None) -> int | None:
         """The highest id that the registry has given in the context of a stored version, also to a permanently deleted
-        schema; None if the registry does not tell. Only a logctl registry tells without a stored version."""
+        schema; None if the registry does not report it. Only logctl's reports it without a stored version."""
         with suppress(AccessDenied, OperationFailed):
             if stored is None:
                 return int(self._field(self._call("GET", "/v1/logctl/status", fetchMaxId=True), "maxId", int))

@@ -48,7 +48,7 @@ class PayloadDecoder:
         self._schemas = schemas
 
     def described(self, record: Record) -> Record:
-        """Return the record with a key and a value that know their id headers. The other methods need that."""
+        """Return the record with a key and a value that carry their id headers. The other methods need that."""
         return record if self._schemas is None else self._schemas.described(record)
 
     def decode(self, data: bytes, form: str = AUTO) -> DecodedPayload:

@@ -86,7 +86,7 @@ class RecordSchemas:
         self, service: JsonService | None, timeout_s: float, warn: Callable[[str], None] = lambda sentence: None
     ) -> None:
         """Keeps a copy of the service, which outlives its session and holds no connection between requests. `warn` is
-        told once of each message type that clients misread under a schema id."""
+        called once for each message type that clients misread under a schema id."""
         if service is not None and self._service is None:
             service.close()
             self._warn = cache(warn)
@@ -101,7 +101,7 @@ class RecordSchemas:
         return bool(self.files)
 
     def described(self, record: Record) -> Record:
-        """Return the record with a key and a value that know their id headers. The other methods need that."""
+        """Return the record with a key and a value that carry their id headers. The other methods need that."""
         if not (self._has_key_file or (record.headers and (self.has_registry or self.files))):
             return record
         parts: dict[str, Any] = {}

@@ -59,7 +59,7 @@ def _members(node: Subschema) -> dict[tuple[str, str], Subschema]:
 
 
 def _identity(branch: Subschema) -> str:
-    """Return what tells a branch from its siblings in both versions: its target, or its annotations and types."""
+    """Return what identifies a branch among its siblings in both versions: its target, or its annotations and types."""
     source = branch.source if isinstance(branch.source, dict) else {}
     return str(source.get("$ref") or (*map(source.get, ("title", "format", "required")), sorted(branch.types)))
 

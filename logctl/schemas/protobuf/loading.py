@@ -45,7 +45,7 @@ def loadable(files: Sequence[FileDescriptorProto]) -> tuple[list[FileDescriptorP
 
 
 def options_pool(files: Sequence[FileDescriptorProto]) -> DescriptorPool | None:
-    """Returns a pool that knows the custom options, if the files can define any and can be loaded."""
+    """Returns a pool with the custom options, if the files can define any and can be loaded."""
     try:
         return pool_of(loadable(files)[0]) if any(file.name == OPTIONS_FILE for file in files) else None
     except InvalidSchema:

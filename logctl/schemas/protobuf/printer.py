@@ -44,7 +44,7 @@ class ProtoPrinter:
     """`files` ends with the file to print. `normalize` sorts whatever has no order, and writes full names.
 
     `implied`: the messages to write as map fields and groups. `gap`: whether a blank line separates them from the next
-    message that is declared, which tells that they do not count in its index.
+    message that is declared, which shows that they do not count in its index.
     """
 
     def __init__(

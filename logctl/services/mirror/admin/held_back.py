@@ -126,7 +126,7 @@ def planned_operations(session: Session, operations: Sequence[Operation]) -> lis
 
 def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) -> list[Plan]:
     """One step for all topics that get the same settings. The mirror has applied the retention all along, so that step
-    is no lowering of a limit; `of_released_retention` tells what the brokers then delete."""
+    is no lowering of a limit; `of_released_retention` reports what the brokers then delete."""
     alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
     for topic, settings in by_topic.items():
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))

@@ -196,7 +196,7 @@ class SchemaIdCheck:
 
 
 def schema_warnings(session: Session, reading: Session | None, mirror: FoundMirror, topics: set[str]) -> list[str]:
-    """Return what a failover should know of the schemas. `reading` is None if the source is lost. `topics`: the
+    """Return a failover's warnings about the schemas. `reading` is None if the source is lost. `topics`: the
     mirrored topics that the account names."""
     warnings = [] if reading is not None else [_last_check_sentence(mirror)]
     try:

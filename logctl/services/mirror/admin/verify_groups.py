@@ -121,7 +121,7 @@ class GroupCheck:
                 yield missing_before_failover(now, first[place])
 
     def _denials(self, plan: GroupsPlan, deadline: Deadline) -> Failures:
-        """Ask by name for the groups that the mirror knows and the source does not list: the user may lack a right."""
+        """Ask by name for the stored groups that the source does not list: the user may lack a right."""
         failures: Failures = {}
         unlisted = {group for (group, (topic, _)), _ in plan.gone if self._is_compared(group, topic)}
         fetch_offsets(self._source, sorted(unlisted), failures, deadline)

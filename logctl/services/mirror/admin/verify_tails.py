@@ -39,7 +39,7 @@ def first_record(log: ComparedLog, start: int, end: int) -> int | None:
 
 
 class ForeignRecords:
-    """Tells the records of other producers from copies that the mirror has committed since its positions were read."""
+    """Separates other producers' records from copies that the mirror has committed since its positions were read."""
 
     def __init__(self, target: Cluster, name: str) -> None:
         self._target, self._name = target, name

@@ -118,6 +118,6 @@ def _skipped(
             skipped[name] = AccountReason.INTERNAL, ""
         elif name in withheld:
             skipped[name] = AccountReason.SERVICE_TOPIC, withheld_reason(withheld[name])
-        elif skip_reason(definition, name):  # `classify` knows the internal topics
+        elif skip_reason(definition, name):  # `classify` marks the internal topics
             skipped[name] = AccountReason.PREFIXED_COPY, ""
     return skipped

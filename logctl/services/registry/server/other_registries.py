@@ -59,7 +59,7 @@ def stop_hint(topic: str, group: str) -> str:
 
 
 class OtherRegistries:
-    """What a running instance knows of other registries. Foreign records are accepted if they precede the instance's
+    """A running instance's evidence of other registries. Foreign records are accepted if they precede the instance's
     start, or the end of the other registries' groups."""
 
     def __init__(self, topic: str) -> None:

@@ -56,7 +56,7 @@ class FileSchemas:
 
     def fits(self, chunk: RecordChunk, part: str) -> list[bool]:
         """Return whether the file decodes each payload that needs it. Every Protobuf message fits an empty payload,
-        which therefore tells nothing."""
+        which is therefore no evidence."""
         payloads = getattr(chunk, f"{part}s").to_list()
         candidates = self._candidates(chunk, payloads, part)
         return [any(map(self._decodes, forms)) for row, forms in candidates if payloads[row]]
