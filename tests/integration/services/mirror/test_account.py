@@ -65,16 +65,7 @@ def reasons(document: dict[str, Any]) -> dict[str, str | None]:
     return {f"{item['kind']}:{item['name']}": item["reason"] for item in document["items"]}
 
 
-def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
-    pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    source = pair.source
-
-    def mirror(verb: str, *words: str, code: int = 0) -> CommandResult:
-        done = run_command("mirror", verb, "--to", "new", *words)
-        assert done.code == code, done.err
-        return done
-
+def create_items_of_each_kind(source: MirrorSide, monkeypatch: pytest.MonkeyPatch) -> None:
     for topic in ("orders", "pii"):
         source.create(topic)
         source.fill(topic, 3)
@@ -86,6 +77,19 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
     source.logctl("user", "create", "ann", "--password", "env:PASSWORD", "-y")
     for resource in (("--topic", "orders"), ("--topic", "pii"), ("--transactional-id", "t")):
         source.logctl("acl", "grant", "--principal", "User:ann", "--operation", "write", *resource, "-y", "--force")
+
+
+def mirror_to_new(verb: str, *words: str, code: int = 0) -> CommandResult:
+    done = run_command("mirror", verb, "--to", "new", *words)
+    assert done.code == code, done.err
+    return done
+
+
+def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
+    pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    source, mirror = pair.source, mirror_to_new
+    create_items_of_each_kind(source, monkeypatch)
     with running_registry() as old, running_registry() as new:
         for context, side, registry in (("old", source, old), ("new", pair.target, new)):
             run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={registry.url}")
