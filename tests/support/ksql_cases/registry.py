@@ -1,0 +1,58 @@
+"""A schema registry in memory, with the schemas that a case declares."""
+
+import collections
+
+from support.ksql_cases.cases import dumps
+
+from logctl.admin.records import schemas as record_schemas
+from logctl.schemas.registry_client import RegisteredVersion, SchemaReference, SchemaSource
+from logctl.services.sql.admin.registry_schemas import _RegistrySchemas
+
+SCHEMA_TYPES = {"AVRO": "AVRO", "PROTOBUF": "PROTOBUF", "JSON_SR": "JSON", "JSON": "JSON"}
+
+
+class Registry:
+    def __init__(self):
+        self.sources, self.subjects = [None], collections.defaultdict(list)
+
+    def register(self, subject, source):
+        if source not in self.sources:
+            self.sources.append(source)
+        if (number := self.sources.index(source)) not in self.subjects[subject]:
+            self.subjects[subject].append(number)
+        return number
+
+    def schema(self, number, **_):
+        return self.sources[number] if 0 < number < len(self.sources) else None
+
+    def version(self, subject, version=-1, **_):
+        ids = self.subjects[subject]
+        return RegisteredVersion(subject, len(ids), ids[-1], self.sources[ids[-1]]) if ids else None
+
+    def for_logctl(self):
+        schemas = _RegistrySchemas(None, {}, True)
+        schemas._schemas._service = object()
+        schemas._schemas._ask = lambda request: request(self)
+        return schemas
+
+    def message_class(self, number):
+        return record_schemas._of_id(self, number).codec.indexed_class(b"\0")[0]
+
+
+def register_topics(case, registry):
+    text = " ".join(case["statements"]).upper()
+    for topic in case.get("topics", ()):
+        for part in ("key", "value"):
+            schema = topic.get(f"{part}Schema")
+            if schema is None:
+                continue
+            named = str(topic.get(f"{part}Format") or ("JSON" if "JSON_SR" in text else "AVRO")).upper()
+            if named not in SCHEMA_TYPES:
+                continue
+            references = []
+            for reference in topic.get(f"{part}SchemaReferences", ()):
+                body = reference["schema"] if isinstance(reference["schema"], str) else dumps(reference["schema"])
+                registry.register(reference["name"], SchemaSource(SCHEMA_TYPES[reference["format"]], body))
+                references.append(SchemaReference(reference["name"], reference["name"], 1))
+            body = schema if named == "PROTOBUF" else dumps(schema)
+            registry.register(f"{topic['name']}-{part}", SchemaSource(SCHEMA_TYPES[named], body, tuple(references)))
