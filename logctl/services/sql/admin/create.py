@@ -41,10 +41,11 @@ from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_wit
 from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
-from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, plan_of
+from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, replanned
 from logctl.services.sql.model.formats.rules import check_formats, check_writable
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation, is_declared_by
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect
@@ -234,7 +235,8 @@ class _DefinitionDraft:
         """The query with the same plan. A query that never got its Flink job is submitted. `is_tolerant`: the
         statement has IF NOT EXISTS."""
         writers = (query for query in self._definitions.writers_of(plan.sink.name) if query.is_insert == is_insert)
-        alike = [query for query in writers if _meaning(plan_of(query)) == _meaning(plan)]
+        # By the current rules, so that repeating the statement of an older query changes nothing either.
+        alike = [query for query in writers if _meaning(replanned(query, QueryRules())) == _meaning(plan)]
         query = min(alike, key=lambda query: query.engine != options.engine, default=None)
         if query is None:
             return None

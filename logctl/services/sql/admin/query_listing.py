@@ -53,6 +53,9 @@ class DescribedQuery(ListedQuery):
     watermark_ms: int | None
     advice: Annotated[str | None, "how to fix the query's problem"]
     positions: list[ListedQueryPosition]
+    former_rules: Annotated[
+        list[str], "where the query, which an earlier release defined, differs from a new definition with the same text"
+    ]
 
 
 def listed_query(item: Mapping[str, Any]) -> dict[str, Any]:
@@ -78,6 +81,9 @@ def _headline(item: Mapping[str, Any]) -> str:
         "advice": item["advice"],
     }
     lines += [f"  {title}: {text}" for title, text in details.items() if text]
+    if item["former_rules"]:
+        lines.append("  an earlier release defined the query, which keeps these rules until it is created again:")
+        lines += [f"    {sentence}" for sentence in item["former_rules"]]
     return "".join(f"{neutral(line)}\n" for line in lines)
 
 
@@ -127,6 +133,7 @@ DESCRIBED_QUERIES: Final = Listing(
             plain("GROUP", "group"),
             plain("INSTANCE", "instance"),
             plain("ADVICE", "advice"),
+            plain("FORMER-RULES", "former_rules"),
             plain("STATEMENT", "statement"),
         ),
     ),

@@ -10,14 +10,14 @@ from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.listings.units import duration_text
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_patterns
 from logctl.services.sql.admin.definition_rules import find_queries, unreadable_hint
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
 from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
-from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules
 from logctl.services.sql.model.status import QueryStatus, skip_advice
 
 if TYPE_CHECKING:
@@ -211,4 +211,12 @@ def _item(
         "watermark_ms": status.watermark_ms if status else None,
         "advice": condition.advice,
         "positions": [cast(ListedQueryPosition, position._asdict()) for position in positions or ()],
+        "former_rules": _former_rules(query),
     }
+
+
+def _former_rules(query: QueryDefinition) -> list[str]:
+    try:
+        return [rule.value for rule in former_rules(query)]
+    except UsageError:  # the query's state names a statement that cannot be planned
+        return []

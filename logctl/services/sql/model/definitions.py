@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
 
 from logctl.services.sql.model.continuous.plan import DataFormat, QueryPlan, RelationKind, SqlColumn, SqlRelation
+from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, FormerRule, QueryRules
 from logctl.services.sql.model.status import query_group
 
 DEFINITIONS_TOPIC: Final = "_logctl_sql_definitions"
-RECORD_VERSION: Final = 1
 RELATION_PREFIX: Final = "relation:"
 QUERY_PREFIX: Final = "query:"
 _RETIRED_PREFIX: Final = "retired:"
@@ -31,7 +31,7 @@ class QueryDefinition(NamedTuple):
     `inputs` and `sink` are the relations as they were when the query was created. `start_offsets`: for each input
     topic, the first offset of each partition; a partition that was added later starts at 0. `topic_ids`: the ids of
     the input topics, and for Flink of the sink's topic, as `uuid_text` writes them; a topic is missing on a cluster
-    without topic ids."""
+    without topic ids. `version`: of the record, and of the statement's meaning."""
 
     id: str
     statement: str
@@ -43,6 +43,7 @@ class QueryDefinition(NamedTuple):
     is_paused: bool = False
     flink_job_id: str | None = None
     created_ms: int = 0
+    version: int = CURRENT_VERSION
 
     @property
     def group_id(self) -> str:
@@ -126,13 +127,26 @@ class SqlDefinitions:
 
 def plan_of(query: QueryDefinition) -> QueryPlan:
     """Plan the statement again, against the relations that the query was created with. Raises UsageError."""
+    return replanned(query, QueryRules(query.version))._replace(sink=query.sink)
+
+
+def former_rules(query: QueryDefinition) -> list[FormerRule]:
+    """Return the rules by which the query differs from a new definition with the same text. Raises UsageError."""
+    rules = QueryRules(query.version)
+    if query.version != CURRENT_VERSION:
+        replanned(query, rules)
+    return [rule for rule in FormerRule if rule in rules.kept]
+
+
+def replanned(query: QueryDefinition, rules: QueryRules) -> QueryPlan:
+    """Plan the query's statement by `rules`, with the sink that these rules give. Raises UsageError."""
     from logctl.services.sql.model.ksql.parsing import parse_statement
     from logctl.services.sql.model.ksql.planning import plan_query
 
     relations = {relation.name: relation for relation in query.inputs}
     if query.is_insert:
         relations[query.sink.name] = query.sink
-    return plan_query(parse_statement(query.statement), relations)._replace(sink=query.sink)
+    return plan_query(parse_statement(query.statement), relations, rules)
 
 
 # -- records -----------------------------------------------------------------------------------------------------------
@@ -151,7 +165,7 @@ def retirement_record(query_id: str) -> tuple[bytes, bytes]:
 
 
 def record_value(document: Mapping[str, Any]) -> bytes:
-    return json.dumps({"version": RECORD_VERSION, **document}, separators=(",", ":")).encode()
+    return json.dumps({"version": FIRST_VERSION, **document}, separators=(",", ":")).encode()
 
 
 def relation_document(relation: SqlRelation) -> dict[str, Any]:
@@ -207,6 +221,7 @@ def query_from(document: Any) -> QueryDefinition:
         _field(document, "is_paused", bool),
         _optional(document, "flink_job_id", str),
         _field(document, "created_ms", int),
+        _optional(document, "version", int) or FIRST_VERSION,  # saved plans of version 1 lack the field
     )
 
 
@@ -215,8 +230,8 @@ def _document(value: bytes) -> Any:
         document = json.loads(value)
     except ValueError:
         raise ValueError("the SQL definition record is not JSON") from None
-    if (version := _field(document, "version", int)) != RECORD_VERSION:
-        raise ValueError(f"the record has format version {version}, but this logctl reads version {RECORD_VERSION}")
+    if not FIRST_VERSION <= (version := _field(document, "version", int)) <= CURRENT_VERSION:
+        raise ValueError(f"the record has format version {version}, but this logctl reads up to {CURRENT_VERSION}")
     return document
 
 

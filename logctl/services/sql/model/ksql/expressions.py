@@ -22,6 +22,7 @@ from logctl.services.sql.model.ksql.expression_parser import cast_node, data_typ
 from logctl.services.sql.model.ksql.functions import call_function
 from logctl.services.sql.model.ksql.literals import instant_ms, number_literal, time_literal
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.tokens import repeated_name
 from logctl.services.sql.model.ksql.type_rules import NULL_TYPE, family, ksql_type_name
 
@@ -48,6 +49,8 @@ _OPERATOR_NAMES: Final[dict[type, str]] = {
 
 
 class NameScope(Protocol):
+    rules: QueryRules
+
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         """The value that stands for the whole node, as for a column. None: compile the node from its operands."""
 

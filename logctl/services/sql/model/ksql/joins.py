@@ -12,16 +12,18 @@ from logctl.services.sql.model.ksql.expression_parser import cast_node
 from logctl.services.sql.model.ksql.expressions import compile_expression
 from logctl.services.sql.model.ksql.refusals import position_of, refusal
 from logctl.services.sql.model.ksql.relations import check_key_type
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.scopes import NamedInput, RowScope
 from logctl.services.sql.model.ksql.statements import JoinClause
 
 DAY_MS: Final = 86_400_000
 
 
-def plan_join(clause: JoinClause, left: NamedInput, right: NamedInput) -> StreamJoin:
+def plan_join(clause: JoinClause, left: NamedInput, right: NamedInput, rules: QueryRules) -> StreamJoin:
     _check_inputs(clause, left, right)
-    parsed = _sides(clause.condition, RowScope([left, right]))
-    keys = [compile_expression(side, RowScope([left, right])) for side in parsed]
+    rows = RowScope([left, right], rules)
+    parsed = _sides(clause.condition, rows)
+    keys = [compile_expression(side, rows) for side in parsed]
     table = right.relation
     if table.kind == "TABLE" and [keys[1].sql] != [right.column(key.name).sql for key in table.key_columns]:
         names = ", ".join(key.name for key in table.key_columns)
@@ -30,7 +32,7 @@ def plan_join(clause: JoinClause, left: NamedInput, right: NamedInput) -> Stream
     type_ = unified(keys, "The two sides of the join condition")[0].type
     check_key_type(type_, position_of(clause.condition))
     left_key, right_key = (
-        key if key.type == type_ else compile_expression(cast_node(side.copy(), type_), RowScope([left, right]))
+        key if key.type == type_ else compile_expression(cast_node(side.copy(), type_), rows)
         for key, side in zip(keys, parsed, strict=True)
     )
     join = StreamJoin(table, clause.kind, left_key, right_key)

@@ -12,6 +12,7 @@ from logctl.services.sql.model.ksql.expressions import compile_condition, compil
 from logctl.services.sql.model.ksql.joins import DAY_MS, join_keys, plan_join
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
 from logctl.services.sql.model.ksql.relations import check_key_type
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.scopes import GroupScope, NamedInput, RowScope
 from logctl.services.sql.model.ksql.select_list import OutputColumn, output_columns
 from logctl.services.sql.model.ksql.sinks import ResultKey, with_existing_sink, with_new_sink, with_push_sink
@@ -26,13 +27,16 @@ from logctl.services.sql.model.ksql.statements import (
 )
 
 
-def plan_query(statement: SqlStatement, relations: Mapping[str, SqlRelation]) -> QueryPlan:
-    """`relations`: by name; the inputs, and the target of INSERT INTO. Raises UsageError."""
+def plan_query(
+    statement: SqlStatement, relations: Mapping[str, SqlRelation], rules: QueryRules | None = None
+) -> QueryPlan:
+    """`relations`: by name; the inputs, and the target of INSERT INTO. `rules`: by default the current.
+    Raises UsageError."""
     if not isinstance(statement, CreateAsSelect | InsertSelect | PushQuery):
         hint = "Write a continuous query as SELECT ... EMIT CHANGES."
         raise UsageError("The statement is not a continuous query.", hint)
     select = statement.select
-    plan, rows, keys = _plan_inputs(select, relations)
+    plan, rows, keys = _plan_inputs(select, relations, rules or QueryRules())
     _check_clauses(select, plan.source)
     if select.where is not None:
         plan = plan._replace(where=compile_condition(select.where, rows, "WHERE"))
@@ -58,7 +62,7 @@ def _relation(relations: Mapping[str, SqlRelation], name: str, position: TextPos
 
 
 def _plan_inputs(
-    select: SelectClauses, relations: Mapping[str, SqlRelation]
+    select: SelectClauses, relations: Mapping[str, SqlRelation], rules: QueryRules
 ) -> tuple[QueryPlan, RowScope, list[ResultKey]]:
     """The plan up to the join, the names of its rows, and their key."""
     source = _relation(relations, select.source.name, select.source.position)
@@ -66,12 +70,12 @@ def _plan_inputs(
     plan = QueryPlan(source, SqlRelation("", source.kind, "", (), window_size_ms=source.window_size_ms), ())
     if select.join is None:
         keys = [ResultKey((left.column(key.name).sql,), f"the key column {key.name}") for key in source.key_columns]
-        return plan, RowScope([left]), keys
+        return plan, RowScope([left], rules), keys
     item = select.join.right
     right = NamedInput(item.alias, "r", _relation(relations, item.name, item.position))
-    plan = plan._replace(join=plan_join(select.join, left, right))
-    columns, row_key = join_keys(select.join, RowScope([left, right]))
-    rows = RowScope([left, right], row_key)
+    plan = plan._replace(join=plan_join(select.join, left, right, rules))
+    columns, row_key = join_keys(select.join, RowScope([left, right], rules))
+    rows = RowScope([left, right], rules, row_key)
     if row_key is not None:
         return plan, rows, [ResultKey((row_key.sql,), "ROWKEY, the value that the inputs are joined on")]
     texts = tuple(compile_expression(column, rows).sql for column in columns)

@@ -17,6 +17,7 @@ from logctl.services.sql.model.ksql.expression_parser import identifier
 from logctl.services.sql.model.ksql.expressions import compile_expression
 from logctl.services.sql.model.ksql.functions import AGGREGATES
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal, spelling_hint
+from logctl.services.sql.model.ksql.rules import QueryRules
 
 PSEUDO_COLUMNS: Final = {"ROWTIME": "BIGINT", "ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"}
 WINDOW_COLUMNS: Final = {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
@@ -47,8 +48,9 @@ def is_aggregate(node: exp.Expr) -> bool:
 class RowScope:
     """`join_key`: what ROWKEY means in a join whose key is no column of an input."""
 
-    def __init__(self, inputs: Sequence[NamedInput], join_key: SqlExpression | None = None) -> None:
+    def __init__(self, inputs: Sequence[NamedInput], rules: QueryRules, join_key: SqlExpression | None = None) -> None:
         self.inputs = inputs
+        self.rules = rules
         self.join_key = join_key
 
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
@@ -103,6 +105,7 @@ class GroupScope:
 
     def __init__(self, rows: RowScope, group_by: Sequence[SqlExpression], *, has_window: bool) -> None:
         self.aggregates: list[AggregateCall] = []
+        self.rules = rows.rules
         self._rows = rows
         self._has_window = has_window
         self._groups = {group.sql: _slot(f"g{n}", group.type) for n, group in enumerate(group_by)}

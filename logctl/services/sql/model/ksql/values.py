@@ -15,12 +15,15 @@ from logctl.services.sql.model.ksql.casts import cast_sql, string_literal
 from logctl.services.sql.model.ksql.expressions import compile_expression
 from logctl.services.sql.model.ksql.literals import time_literal
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.scopes import is_aggregate
 from logctl.services.sql.model.ksql.statements import InsertValues
 from logctl.services.sql.model.ksql.tokens import repeated_name
 
 
 class _NoColumns:
+    rules = QueryRules()
+
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if isinstance(node, exp.Column) or is_aggregate(node):
             message = f"VALUES takes constants, but {node.name} is read as a column or an aggregate."
