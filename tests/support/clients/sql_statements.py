@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import csv
 import json
 import os
 import time
@@ -12,6 +13,7 @@ from typing import Any
 
 from support.command_runner import CommandResult, run_command
 
+from logctl.admin.catalogue.cluster import HEALTH
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.client.topic_table import create_table
@@ -41,6 +43,13 @@ class SqlOperator:
 
     def sql(self, text: str, *flags: str, code: int = 0, **variables: str) -> CommandResult:
         return self.run("sql", text, *flags, code=code, **variables)
+
+    def rows(self, statement: str) -> list[list[str]]:
+        return list(csv.reader(self.sql(statement, "-o", "csv", "--no-headers").out.splitlines()))
+
+    def health(self, code: int = 0) -> dict[str, Any]:
+        [item] = self.run("cluster", "health", "-o", "json", code=code).json[HEALTH.noun]
+        return item
 
     def apply(self, *statements: str) -> CommandResult:
         return self.run("query", "apply", ";\n".join(statements))
