@@ -14,6 +14,7 @@ from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import AggregateCall, QueryPlan, SqlExpression, StreamJoin, TimeWindow
 from logctl.services.sql.model.flink.connection import FlinkConnection
+from logctl.services.sql.model.flink.known_parts import refuse_unknown_parts
 from logctl.services.sql.model.flink.ksql_expressions import KsqlTranslator
 from logctl.services.sql.model.flink.results import as_text
 from logctl.services.sql.model.flink.sinks import SINK_TABLE, key_value, sink_definition, sink_values
@@ -81,6 +82,7 @@ class _QueryStages:
     """Each stage passes on only the columns that were asked for, so `rows` and then `definitions` come last."""
 
     def __init__(self, plan: QueryPlan, readings: Mapping[str, TopicReading]) -> None:
+        refuse_unknown_parts(plan)
         if plan.window is not None and plan.join is not None and plan.join.right.kind == "STREAM":
             hint = "join the streams in one query, and aggregate its result in a second query"
             raise unsupported("a window over a join of two streams", hint)

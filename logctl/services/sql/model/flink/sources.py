@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.flink.known_parts import refuse_unknown_parts
 from logctl.services.sql.model.flink.spellings import FieldSpellings
 from logctl.services.sql.model.flink.syntax import (
     cast,
@@ -47,6 +48,7 @@ def check_formats(relation: SqlRelation) -> None:
         raise unsupported(f"the value format {relation.value_format} of the {relation.kind.lower()} {relation.name}")
     if relation.key_columns and relation.key_format not in ("KAFKA", "JSON"):
         raise unsupported(f"the key format {relation.key_format} of the {relation.kind.lower()} {relation.name}")
+    refuse_unknown_parts(relation)
     for column in relation.columns:
         if column.name.lower().startswith(OWN_PREFIX):
             raise unsupported(f"the column name {column.name}", f"use a column name without the prefix {OWN_PREFIX}")
