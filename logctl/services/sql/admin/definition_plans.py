@@ -55,12 +55,24 @@ def relation_resource(relation: SqlRelation) -> Resource:
 
 def columns_text(relation: SqlRelation) -> str:
     key = " PRIMARY KEY" if relation.kind == "TABLE" else " KEY"
-    return ", ".join(f"{column.name} {column.type}{key * column.is_key}" for column in relation.columns)
+    marks = dict.fromkeys((column.name for column in relation.key_columns), key)
+    marks |= {
+        name: " HEADERS" if header is None else f" HEADER({header!r})" for name, header in relation.header_columns
+    }
+    return ", ".join(f"{column.name} {column.type}{marks.get(column.name, '')}" for column in relation.columns)
+
+
+def relation_properties(relation: SqlRelation) -> dict[str, Any]:
+    """Return the fields that are set, with the columns as text."""
+    fields = relation._asdict() | {"columns": columns_text(relation), "is_source": relation.is_source or None}
+    del fields["header_columns"], fields["version"]
+    for part in ("key", "value"):
+        fields |= {f"{part}_{name}": value for name, value in fields.pop(f"{part}_options")._asdict().items()}
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def relation_state(relation: SqlRelation) -> dict[str, Any]:
-    fields = relation._asdict() | {"columns": columns_text(relation)}
-    return {name: value for name, value in fields.items() if value is not None and name not in ("name", "kind")}
+    return {name: value for name, value in relation_properties(relation).items() if name not in ("name", "kind")}
 
 
 def query_state(query: QueryDefinition) -> dict[str, Any]:

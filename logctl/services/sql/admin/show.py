@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.client.names import legal
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.services.sql.admin.definition_plans import columns_text
+from logctl.services.sql.admin.definition_plans import columns_text, relation_properties
 from logctl.services.sql.admin.definition_rules import find_relation
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.admin.new_queries import find_topic
@@ -119,8 +119,9 @@ def describe(session: Session, statement: DescribeStatement, options: SqlOptions
 
 def _column_rows(relation: SqlRelation) -> Iterator[SqlRow]:
     key = "primary key" if relation.kind == "TABLE" else "key"
+    headers = {name: ["headers" if header is None else f"header {header}"] for name, header in relation.header_columns}
     for name, kind, is_key in relation.columns:
-        roles = [key] * is_key + ["timestamp"] * (name == relation.timestamp_column)
+        roles = [key] * is_key + headers.get(name, []) + ["timestamp"] * (name == relation.timestamp_column)
         yield name, kind, ", ".join(roles) or None
     if relation.window_size_ms is not None:
         yield from ((name, "BIGINT", "window") for name in ("WINDOWSTART", "WINDOWEND"))
@@ -128,7 +129,7 @@ def _column_rows(relation: SqlRelation) -> Iterator[SqlRow]:
 
 def _properties(session: Session, relation: SqlRelation, definitions: SqlDefinitions) -> Iterator[SqlRow]:
     topic = find_topic(session, relation.topic)
-    yield from ((name, str(value)) for name, value in relation._asdict().items() if value and name != "columns")
+    yield from ((name, str(value)) for name, value in relation_properties(relation).items() if name != "columns")
     yield "partitions", f"topic {relation.topic} does not exist" if topic is None else str(len(topic.partitions))
     for name, kind, role in _column_rows(relation):
         yield f"column {name}", f"{kind} ({role})" if role else kind

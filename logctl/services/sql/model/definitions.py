@@ -11,7 +11,16 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
 
-from logctl.services.sql.model.continuous.plan import DataFormat, QueryPlan, RelationKind, SqlColumn, SqlRelation
+from logctl.services.sql.model.continuous.plan import (
+    DataFormat,
+    FormatOptions,
+    HeaderColumn,
+    NullableForm,
+    QueryPlan,
+    RelationKind,
+    SqlColumn,
+    SqlRelation,
+)
 from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, FormerRule, QueryRules
 from logctl.services.sql.model.status import query_group
 
@@ -169,7 +178,13 @@ def record_value(document: Mapping[str, Any]) -> bytes:
 
 
 def relation_document(relation: SqlRelation) -> dict[str, Any]:
-    return {**relation._asdict(), "columns": [column._asdict() for column in relation.columns]}
+    return {
+        **relation._asdict(),
+        "columns": [column._asdict() for column in relation.columns],
+        "key_options": relation.key_options._asdict(),
+        "value_options": relation.value_options._asdict(),
+        "header_columns": [column._asdict() for column in relation.header_columns],
+    }
 
 
 def query_document(query: QueryDefinition) -> dict[str, Any]:
@@ -198,6 +213,24 @@ def relation_from(document: Any) -> SqlRelation:
         _optional(document, "timestamp_column", str),
         _optional(document, "timestamp_format", str),
         _optional(document, "window_size_ms", int),
+        key_options=_options(_optional(document, "key_options", dict) or {}),
+        value_options=_options(_optional(document, "value_options", dict) or {}),
+        header_columns=tuple(
+            HeaderColumn(_field(column, "name", str), _optional(column, "header", str))
+            for column in _optional(document, "header_columns", list) or ()
+        ),
+        is_source=_optional(document, "is_source", bool) or False,
+        version=_optional(document, "version", int) or FIRST_VERSION,
+    )
+
+
+def _options(document: Any) -> FormatOptions:
+    return FormatOptions(
+        _optional(document, "is_wrapped", bool),
+        _optional(document, "delimiter", str),
+        _optional(document, "schema_name", str),
+        _optional(document, "schema_id", int),
+        document.get("nullable") and _choice(document, "nullable", NullableForm),
     )
 
 

@@ -54,9 +54,9 @@ def test_records_give_the_definitions_back() -> None:
 
 def test_a_record_of_a_later_version_is_unreadable_until_it_is_replaced() -> None:
     definitions, (key, value) = defined(A), relation_record(A)
-    definitions.apply(key, value.replace(b'"version":1', b'"version":2'))
+    definitions.apply(key, value.replace(b'"version":2', b'"version":3'))
     assert definitions.relations == {}
-    with pytest.raises(OperationFailed, match="has format version 2"):
+    with pytest.raises(OperationFailed, match="has format version 3"):
         apply_edit(definitions, DefinitionEdit((A,)))
     definitions.apply(key, None)
     assert definitions.unreadable == {}

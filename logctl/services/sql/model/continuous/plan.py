@@ -16,6 +16,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from logctl.services.sql.model.ksql.rules import CURRENT_VERSION
+
 if TYPE_CHECKING:
     from sqlglot import exp
 
@@ -23,6 +25,7 @@ RelationKind = Literal["STREAM", "TABLE"]
 JoinKind = Literal["INNER", "LEFT", "FULL"]
 AggregateFunction = Literal["COUNT", "SUM", "AVG", "MIN", "MAX", "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET"]
 DataFormat = Literal["NONE", "KAFKA", "JSON", "DELIMITED", "JSON_SR", "AVRO", "PROTOBUF"]
+NullableForm = Literal["OPTIONAL", "WRAPPER"]
 
 
 class SqlColumn(NamedTuple):
@@ -31,9 +34,32 @@ class SqlColumn(NamedTuple):
     is_key: bool = False
 
 
+class FormatOptions(NamedTuple):
+    """How a format holds the key or the value. None: not given.
+
+    `is_wrapped`: whether a single column has an object around it. `schema_name`: the full name of the record or
+    message. `schema_id`: the schema to write in. `nullable`: how Protobuf tells a null from a zero."""
+
+    is_wrapped: bool | None = None
+    delimiter: str | None = None
+    schema_name: str | None = None
+    schema_id: int | None = None
+    nullable: NullableForm | None = None
+
+
+class HeaderColumn(NamedTuple):
+    """A column with the last value of a record's `header`; without `header`, with all headers."""
+
+    name: str
+    header: str | None = None
+
+
 class SqlRelation(NamedTuple):
     """A stream or table. `timestamp_column`: gives ROWTIME, in place of the record's timestamp; `timestamp_format`: its
-    Java pattern if it is text. `window_size_ms`: each key ends with the start of a window of this size."""
+    Java pattern if it is text. `window_size_ms`: each key ends with the start of a window of this size.
+
+    `header_columns`: the last of `columns`. `is_source`: no statement may write to it. `version`: of its record;
+    a relation of version 1 is written as the first release wrote it."""
 
     name: str
     kind: RelationKind
@@ -44,6 +70,11 @@ class SqlRelation(NamedTuple):
     timestamp_column: str | None = None
     timestamp_format: str | None = None
     window_size_ms: int | None = None
+    key_options: FormatOptions = FormatOptions()
+    value_options: FormatOptions = FormatOptions()
+    header_columns: tuple[HeaderColumn, ...] = ()
+    is_source: bool = False
+    version: int = CURRENT_VERSION
 
     @property
     def key_columns(self) -> tuple[SqlColumn, ...]:

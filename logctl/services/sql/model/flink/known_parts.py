@@ -12,6 +12,7 @@ TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
         "source", "sink", "outputs", "join", "where", "group_by", "window", "aggregates", "having", "emit_final",
     ),
     "SqlRelation": (
+        "key_options", "value_options", "is_source", "version",
         "name", "kind", "topic", "columns", "key_format", "value_format", "timestamp_column", "timestamp_format",
         "window_size_ms",
     ),
@@ -23,6 +24,13 @@ TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
 }  # fmt: skip
 """By class: the fields that the translation carries out, or that do not change a job."""
 REFUSED_FIELDS: Final[Mapping[str, str]] = {
+    "FormatOptions.is_wrapped": "the property WRAP_SINGLE_VALUE",
+    "FormatOptions.delimiter": "the format DELIMITED",
+    "FormatOptions.schema_name": "the property KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME",
+    "FormatOptions.schema_id": "the property KEY_SCHEMA_ID or VALUE_SCHEMA_ID",
+    "FormatOptions.nullable": "the format PROTOBUF",
+    "SqlRelation.header_columns": "a HEADER or HEADERS column",
+    "HeaderColumn": "a HEADER or HEADERS column",
 }  # fmt: skip
 """By `Class.field`, or by `Class` for all its fields: what the user wrote to give the field another value than its
 default. `{name}` stands for the field `name` of the same object."""
