@@ -79,9 +79,9 @@ class _PushRun:
         self._masked = chunk_masker(session, options, cache(lambda: registry_schemas(session)))
         self._left_out: Counter[str] = Counter()
         self._announced: Counter[str] = Counter()
-        right = plan.join.right if plan.join else None
-        self._table = right.topic if right and right.kind == "TABLE" and right.topic != plan.source.topic else None
-        self._derived = {relation.topic for relation in plan.inputs if relation.topic in derived} - {self._table}
+        self._tables = plan.lookup_topics
+        self._timed = {relation.topic for relation in plan.inputs} - self._tables
+        self._derived = self._timed.intersection(derived)
         self._time, self._settled_ms = SettledTime(IDLE_AFTER_S), NO_TIME
         starts, self._history = self._start_offsets()
         self._reader = self._new_reader({partition: (start, None) for partition, start in starts.items()})
@@ -98,7 +98,7 @@ class _PushRun:
         if not (from_end and plan.source.kind == "TABLE"):
             return starts, {}
         held = ranges(session.cluster, starts, True, session.deadline)
-        needs_rows = plan.where is not None or bool(plan.group_by or plan.aggregates)
+        needs_rows = plan.where is not None or bool(plan.joins or plan.group_by or plan.aggregates)
         return {partition: span.end for partition, span in held.items()}, dict(held) if needs_rows else {}
 
     def _new_reader(self, spans: Mapping[TopicPartition, tuple[int, int | None]]) -> ChunkReader:
@@ -135,20 +135,22 @@ class _PushRun:
             if self._metadata_age.expired:
                 self._add_new_partitions()
             polled = self._reader.poll(_POLL_S)
-            if self._table is not None and any(topic != self._table for topic, _ in polled):
-                self._step([entry for entry in polled if entry[0] == self._table])
-                yield from self._read_table_to_its_end()
-                polled = [entry for entry in polled if entry[0] != self._table]
+            if self._tables and any(topic in self._timed for topic, _ in polled):
+                self._step([entry for entry in polled if entry[0] in self._tables])
+                yield from self._read_tables_to_their_ends()
+                polled = [entry for entry in polled if entry[0] in self._timed]
             yield self._step(polled, self._idle_partitions())
 
-    def _read_table_to_its_end(self) -> Iterator[list[SqlRow]]:
+    def _read_tables_to_their_ends(self) -> Iterator[list[SqlRow]]:
         reader = self._reader
-        partitions = [partition for partition in reader.positions if partition[0] == self._table]
+        partitions = [partition for partition in reader.positions if partition[0] in self._tables]
         held = ranges(self._session.cluster, partitions, True, Deadline(self._session.timeout_s))
-        reader.pause(self._plan.source.topic)
+        for topic in self._timed:
+            reader.pause(topic)
         while any(reader.positions[partition] < span.end for partition, span in held.items()):
             yield self._step(reader.poll(_POLL_S))
-        reader.resume(self._plan.source.topic)
+        for topic in self._timed:
+            reader.resume(topic)
 
     def _add_new_partitions(self) -> None:
         session = self._session.renewed()
@@ -159,7 +161,7 @@ class _PushRun:
 
     def _idle_partitions(self) -> list[TopicPartition]:
         """The partitions that have been at their end for a while. Only windows and joins depend on them."""
-        if self._plan.window is None and self._plan.join is None:
+        if self._plan.window is None and not self._plan.joins:
             return []
         now_s, positions = time.monotonic(), self._reader.positions
         for partition, position in positions.items():
@@ -180,7 +182,7 @@ class _PushRun:
         derived = {partition: 0 for partition in positions if partition[0] in self._derived}
         if all(partition in ends and positions[partition] >= ends[partition] for partition in derived):
             self._settled_ms = self._time.settled_ms(now_s)
-        limit_ms = self._settled_ms if derived or any(topic != self._table for topic, _ in idle) else None
+        limit_ms = self._settled_ms if derived or any(topic in self._timed for topic, _ in idle) else None
         result = self._pipeline.step(chunks, positions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
         self._time.note(now_s, result.highest_ms)
         self._account(result)

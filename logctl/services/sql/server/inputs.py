@@ -89,12 +89,6 @@ def count_records(chunks: Mapping[str, Sequence[RecordChunk]]) -> Counter[TopicP
     return counts
 
 
-def joined_table_topic(plan: QueryPlan) -> str | None:
-    """The topic that must be read ahead of the source's."""
-    right = None if plan.join is None else plan.join.right
-    return right.topic if right is not None and right.kind == "TABLE" and right.topic != plan.source.topic else None
-
-
 class QueryInputs:
     """Call `next_input`, take and commit the step if one is needed, and then call `finish`."""
 
@@ -115,8 +109,8 @@ class QueryInputs:
         self._query = query
         self._limits = limits
         self._lifetime = lifetime
-        self._source, self._table = plan.source.topic, joined_table_topic(plan)
-        self._timed = {relation.topic: relation for relation in plan.inputs if relation.topic != self._table}
+        self._tables = plan.lookup_topics
+        self._timed = {relation.topic: relation for relation in plan.inputs if relation.topic not in self._tables}
         """The inputs that move the watermark."""
         self._derived_offsets = checkpoint.derived_offsets
         spans = {partition: (offset, None) for partition, offset in offsets.items()}
@@ -126,8 +120,8 @@ class QueryInputs:
         """Behind the records that were handed out."""
         self._moved_s = dict.fromkeys(offsets, time.monotonic())
         self._idle: frozenset[TopicPartition] = frozenset()
-        self._held: list[RecordChunk] = []
-        """Stream records that wait until the table has been read to `_table_barrier`."""
+        self._held: TopicChunks = {}
+        """Stream records that wait until the joined tables have been read to `_table_barrier`."""
         self._table_barrier: InputBarrier | None = None
         self._barrier: InputBarrier | None = None
         """Over all inputs. When it has passed, the watermark may rise and the query's readers get its progress."""
@@ -150,12 +144,12 @@ class QueryInputs:
         chunks = gather(self._reader, self._step_bytes, _CHAIN_POLL_S if is_asked or is_waiting else _POLL_S)
         self._note_derived_topics()
         offsets = dict(self._reader.positions)
-        if self._table is not None and not self._order_table_first(chunks):
-            offsets |= {partition: at for partition, at in self._offsets.items() if partition[0] == self._source}
+        if self._tables and not self._order_tables_first(chunks):
+            offsets |= {partition: at for partition, at in self._offsets.items() if partition[0] in self._timed}
         self._read_s = now_s = time.monotonic()
         self._moved_s |= {partition: now_s for partition, at in offsets.items() if at != self._offsets[partition]}
         self._offsets = offsets
-        uses_time = bool(self._plan.window or self._plan.join or self._chains.reader_ids(self._query.id))
+        uses_time = bool(self._plan.window or self._plan.joins or self._chains.reader_ids(self._query.id))
         has_writers = any(topic in self._timed for topic, _ in self._derived_offsets)
         if uses_time:
             self._find_idle(now_s, has_records=bool(chunks))
@@ -249,16 +243,18 @@ class QueryInputs:
             return self._barrier_settled_ms
         return max(progress.watermark_ms, self._barrier_settled_ms if progress.is_idle else NO_TIME)
 
-    def _order_table_first(self, chunks: TopicChunks) -> bool:
-        """Takes the stream's records out of `chunks`, or puts them back. Returns whether none is held back."""
-        if self._source in chunks:
-            self._held = chunks.pop(self._source)
-            self._reader.pause(self._source)
-            tables = set(self._query.input_topics) - {self._source}
-            self._table_barrier = InputBarrier(self._chains, self._query.id, tables)
+    def _order_tables_first(self, chunks: TopicChunks) -> bool:
+        """Takes the streams' records out of `chunks`, or puts them back. Returns whether none is held back."""
+        if streams := chunks.keys() & self._timed.keys():
+            self._held = {topic: chunks.pop(topic) for topic in streams}
+            for topic in self._timed:
+                self._reader.pause(topic)
+            self._table_barrier = InputBarrier(self._chains, self._query.id, self._tables)
         if self._table_barrier is not None and self._has_passed(self._table_barrier, self._reader.positions):
-            chunks[self._source], self._held, self._table_barrier = self._held, [], None
-            self._reader.resume(self._source)
+            chunks |= self._held
+            self._held, self._table_barrier = {}, None
+            for topic in self._timed:
+                self._reader.resume(topic)
         return not self._held
 
     def _find_idle(self, now_s: float, *, has_records: bool) -> None:

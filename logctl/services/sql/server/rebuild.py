@@ -19,7 +19,7 @@ from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.continuous.replay import StateFingerprints
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
 from logctl.services.sql.server.commits import TIMEOUT_S
-from logctl.services.sql.server.inputs import count_records, gather, joined_table_topic
+from logctl.services.sql.server.inputs import count_records, gather
 from logctl.services.sql.server.problems import QueryFailed
 from logctl.services.sql.server.replay_marks import replayed_topics
 
@@ -64,10 +64,10 @@ def replay(
 ) -> None:
     """Fill an empty database. Raises QueryFailed if the state is not the checkpoint's, and Cancelled."""
     plan, database, pipeline, fingerprints = parts
-    table = joined_table_topic(plan)
+    tables = plan.lookup_topics
     derived = checkpoint.derived_offsets
     # The stream times of derived topics may be far ahead of the watermark under which their records were read.
-    is_held = any(topic != table for topic, _ in derived)
+    is_held = any(topic not in tables for topic, _ in derived)
     limit_ms = NO_TIME if checkpoint.watermark_ms is None or is_held else checkpoint.watermark_ms
     counts: Counter[TopicPartition] = Counter()
     with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)) as reader:
@@ -75,7 +75,8 @@ def replay(
         while unfinished:
             if lifetime.cancelled:
                 raise Cancelled("the rebuild of the query's state was stopped")
-            (reader.pause if any(topic == table for topic, _ in unfinished) else reader.resume)(plan.source.topic)
+            for stream in {topic for topic, _ in spans} - tables:
+                (reader.pause if any(topic in tables for topic, _ in unfinished) else reader.resume)(stream)
             chunks = gather(reader, step_bytes)
             counts += count_records(chunks)
             unfinished = {partition for partition, (_, end) in spans.items() if reader.positions[partition] < end}
@@ -101,7 +102,7 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
             )
     found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
     if found.table_rows != wanted.table_rows:
-        [topic] = replayed_topics(parts.plan, "TABLE")
+        topic = " and ".join(sorted(replayed_topics(parts.plan, "TABLE")))
         raise _impossible(
             f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
             f"{found.table_rows:,} rows in the part of the topic that the query had read"

@@ -113,7 +113,7 @@ def test_a_window_has_its_size_advance_and_grace(window, emit, expected):
     ],
 )
 def test_a_join_of_streams_has_its_range_and_grace(join, expected):
-    planned = plan(f"SELECT page FROM clicks {join} ON (amount = shop) EMIT CHANGES").join
+    planned = plan(f"SELECT page FROM clicks {join} ON (amount = shop) EMIT CHANGES").joins[0]
     assert (planned.kind, planned.before_ms, planned.after_ms, planned.grace_ms) == expected
     assert (planned.left_key.sql, planned.right_key.sql) == ('CAST(l."SHOP" AS BIGINT)', 'r."AMOUNT"')
 

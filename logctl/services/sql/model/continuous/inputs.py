@@ -44,13 +44,13 @@ class LoadedInput(NamedTuple):
 
 
 class QueryInput:
-    """`side`: "l" or "r". After `load`, the table or subquery `table` has the new rows."""
+    """`side`: a key of `plan.sides`. After `load`, the table or subquery `table` has the new rows."""
 
     def __init__(
         self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None, mask: str | None
     ) -> None:
         self.side = side
-        self.relation = plan.inputs["lr".index(side)]
+        self.relation = plan.sides[side]
         self._tables = tables
         self._decoder = RowDecoder(self.relation, schemas, mask)
         self._fields = _used_fields(plan, self.relation)
@@ -69,7 +69,7 @@ class QueryInput:
         if not records:
             return LoadedInput()
         unreadable = self._decoder.decode(self._tables.database, chunks, f"step_decoded_{self.side}")
-        times_ms = time.stream_times_ms[self.side]
+        times_ms = time.stream_times_ms.setdefault(self.side, {})
         rows = records - unreadable.count
         if self._needs_stream_time:
             derived = {number: at for (topic, number), at in derived_offsets.items() if topic == self.relation.topic}
@@ -106,7 +106,7 @@ def _by_partition(numbers: dict[int, int]) -> str:
 
 def _needs_stream_time(plan: QueryPlan) -> bool:
     """Only plain aggregates over a stream depend neither on time nor on order."""
-    if plan.window or plan.join or plan.source.kind == "TABLE" or not (plan.group_by or plan.aggregates):
+    if plan.window or plan.joins or plan.source.kind == "TABLE" or not (plan.group_by or plan.aggregates):
         return True
     return any(call.function.endswith("_BY_OFFSET") for call in plan.aggregates)
 
@@ -114,8 +114,7 @@ def _needs_stream_time(plan: QueryPlan) -> bool:
 def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
     """Leaves out the columns whose names occur in no expression: joins keep these fields in the state."""
     expressions = [*plan.outputs, *plan.group_by, plan.where, *(call.argument for call in plan.aggregates)]
-    if plan.join is not None:
-        expressions += [plan.join.left_key, plan.join.right_key]
+    expressions += [key for join in plan.joins for key in (join.left_key, join.right_key)]
     text = " ".join(expression.sql for expression in expressions if expression is not None)
     fields = {"ROWTIME": "BIGINT"}
     optional = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"} | {c.name: c.type for c in relation.columns}

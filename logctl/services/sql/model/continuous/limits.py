@@ -14,7 +14,7 @@ MAX_WINDOWS_PER_RECORD: Final = 10_000
 
 def check_plan(plan: QueryPlan) -> None:
     """Raises UsageError."""
-    window, join = plan.window, plan.join
+    window, join = plan.window, next(iter(plan.joins), None)
     if plan.source.kind == "TABLE":
         if window is not None or join is not None:
             raise UsageError(f"{plan.source.name} is a table, but windows and joins need a stream in the FROM clause.")

@@ -57,7 +57,7 @@ class QueryPipeline:
         EventTime.create_table(database)
         self._database = database
         self._tables = tables = StepTables(database)
-        self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in "lr"[: len(plan.inputs)]]
+        self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
         # The table of a stream-table join does not move the watermark.
         timed = [item for item in self._inputs if item.side == "l" or item.relation.kind == "STREAM"]
         self._timed_topics = {item.side: item.relation.topic for item in timed}
@@ -145,9 +145,9 @@ class QueryPipeline:
 
 
 def _join_stage(tables: StepTables, plan: QueryPlan, inputs: Sequence[QueryInput]) -> TableJoin | WindowedJoin | None:
-    join = plan.join
-    if join is None:
+    if not plan.joins:
         return None
+    [join] = plan.joins
     # Equal keys must have equal hashes, so both sides get the type in which DuckDB would compare them.
     [key_type] = tables.row(f"SELECT typeof(coalesce(NULL::{join.left_key.type}, NULL::{join.right_key.type}))")
     join = join._replace(left_key=converted(join.left_key, key_type), right_key=converted(join.right_key, key_type))

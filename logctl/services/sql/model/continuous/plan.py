@@ -2,11 +2,12 @@
 
 A query has these stages, in this order, and may lack any but the first and the last:
 
-    source -> join -> where -> group_by and window -> aggregates -> having -> output
+    source -> joins -> where -> group_by and window -> aggregates -> having -> output
 
-Before grouping, expressions name the source's columns as `l."NAME"` and the joined relation's as `r."NAME"`. Both also
-have ROWTIME (BIGINT, ms), ROWPARTITION and ROWOFFSET. After grouping they name only `g0`, `g1`, ... (the values of
-`group_by`), `a0`, `a1`, ... (the aggregates) and, with a window, "WINDOWSTART" and "WINDOWEND" (BIGINT, ms).
+Before grouping, expressions name the source's columns as `l."NAME"` and those of the joined relations as
+`r."NAME"`, `r2."NAME"`, ... All inputs also have ROWTIME (BIGINT, ms), ROWPARTITION and ROWOFFSET.
+After grouping they name only `g0`, `g1`, ... (the values of `group_by`),
+`a0`, `a1`, ... (the aggregates) and, with a window, "WINDOWSTART" and "WINDOWEND" (BIGINT, ms).
 
 Types are written as DuckDB writes them: BOOLEAN, INTEGER, BIGINT, DOUBLE, DECIMAL(p,s), VARCHAR, BLOB, DATE, TIME,
 TIMESTAMP, T[], MAP(VARCHAR, T) and STRUCT("NAME" T, ...).
@@ -128,7 +129,7 @@ class QueryPlan(NamedTuple):
     source: SqlRelation
     sink: SqlRelation
     outputs: tuple[SqlExpression, ...]
-    join: StreamJoin | None = None
+    joins: tuple[StreamJoin, ...] = ()
     where: SqlExpression | None = None
     group_by: tuple[SqlExpression, ...] = ()
     window: TimeWindow | None = None
@@ -138,4 +139,20 @@ class QueryPlan(NamedTuple):
 
     @property
     def inputs(self) -> tuple[SqlRelation, ...]:
-        return (self.source,) if self.join is None else (self.source, self.join.right)
+        return (self.source, *(join.right for join in self.joins))
+
+    @property
+    def sides(self) -> dict[str, SqlRelation]:
+        """The inputs by the names that expressions use for them."""
+        return {side_name(number): relation for number, relation in enumerate(self.inputs)}
+
+    @property
+    def lookup_topics(self) -> frozenset[str]:
+        """The topics of the tables that a stream is joined with. They are read first, and do not move the watermark."""
+        tables = (join.right.topic for join in self.joins if join.right.kind == "TABLE")
+        return frozenset(tables if self.source.kind == "STREAM" else ())
+
+
+def side_name(number: int) -> str:
+    """Return the name of a query's input in expressions: `l`, `r`, `r2`, `r3`, ..."""
+    return "lr"[number] if number < 2 else f"r{number}"

@@ -33,14 +33,14 @@ def _is_aggregated(plan: QueryPlan) -> bool:
 
 
 def _joins_streams(plan: QueryPlan) -> bool:
-    return plan.join is not None and plan.join.right.kind == "STREAM"
+    return any(join.right.kind == "STREAM" for join in plan.joins)
 
 
 def affects_state(plan: QueryPlan, relation: SqlRelation) -> bool:
     """Whether the records of this input leave anything in the state."""
     if _is_aggregated(plan) or _joins_streams(plan):
         return True
-    return relation.kind == "TABLE" and (plan.join is not None or plan.where is not None)
+    return relation.kind == "TABLE" and (bool(plan.joins) or plan.where is not None)
 
 
 def horizon_ms(plan: QueryPlan) -> int | None:
@@ -48,14 +48,14 @@ def horizon_ms(plan: QueryPlan) -> int | None:
     if _is_aggregated(plan) and plan.window is None:
         return None
     window_ms = 0 if plan.window is None else plan.window.size_ms + plan.window.grace_ms
-    if plan.join is None or not _joins_streams(plan):
+    if not _joins_streams(plan):
         return window_ms
     # A joined row's partner, and that partner's own first match, each lie up to one span earlier.
-    return window_ms + _join_delay_ms(plan) + 2 * (plan.join.before_ms + plan.join.after_ms) + 1
+    return window_ms + _join_delay_ms(plan) + 2 * (plan.joins[0].before_ms + plan.joins[0].after_ms) + 1
 
 
 def _join_delay_ms(plan: QueryPlan) -> int:
-    join = plan.join
+    join = next(iter(plan.joins), None)
     return max(join.before_ms, join.after_ms) + join.grace_ms if join is not None and _joins_streams(plan) else 0
 
 
@@ -67,7 +67,7 @@ def result_delay_ms(plan: QueryPlan) -> int | None:
     """How far behind the watermark the results may be that wait for it. None: no result waits for the watermark."""
     if plan.window is not None and plan.emit_final:
         return plan.window.size_ms + plan.window.grace_ms + _join_delay_ms(plan)
-    is_outer = plan.join is not None and plan.join.kind != "INNER"
+    is_outer = any(join.kind != "INNER" for join in plan.joins)
     return _join_delay_ms(plan) if is_outer and _joins_streams(plan) else None
 
 
@@ -77,7 +77,7 @@ class StateFingerprints:
     def __init__(self, database: duckdb.DuckDBPyConnection, plan: QueryPlan) -> None:
         self._database = database
         self._plan = plan
-        self._hashes_rows = plan.join is not None and _is_aggregated(plan)
+        self._hashes_rows = bool(plan.joins) and _is_aggregated(plan)
         if self._hashes_rows:
             columns = "_expires_ms BIGINT PRIMARY KEY, h BIGINT"
             database.execute(f"CREATE TABLE IF NOT EXISTS state_joined_hashes ({columns})")
@@ -97,7 +97,7 @@ class StateFingerprints:
         )
 
     def current(self, watermark_ms: int | None) -> StateFingerprint:
-        plan, join = self._plan, self._plan.join
+        plan, join = self._plan, next(iter(self._plan.joins), None)
         table_rows = joined_rows = 0
         if join is not None and join.right.kind == "TABLE":
             table_rows = self._number("SELECT count(*) FROM state_table_rows WHERE NOT _is_tombstone")

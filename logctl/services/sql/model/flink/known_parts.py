@@ -9,7 +9,7 @@ from logctl.services.sql.model.flink.syntax import unsupported
 
 TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "QueryPlan": (
-        "source", "sink", "outputs", "join", "where", "group_by", "window", "aggregates", "having", "emit_final",
+        "source", "sink", "outputs", "joins", "where", "group_by", "window", "aggregates", "having", "emit_final",
     ),
     "SqlRelation": (
         "key_options", "value_options", "is_source", "version",

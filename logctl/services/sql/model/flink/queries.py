@@ -83,11 +83,11 @@ class _QueryStages:
 
     def __init__(self, plan: QueryPlan, readings: Mapping[str, TopicReading]) -> None:
         refuse_unknown_parts(plan)
-        if plan.window is not None and plan.join is not None and plan.join.right.kind == "STREAM":
+        if plan.window is not None and plan.joins and plan.joins[0].right.kind == "STREAM":
             hint = "join the streams in one query, and aggregate its result in a second query"
             raise unsupported("a window over a join of two streams", hint)
         self._plan = plan
-        self._joins_table = plan.join is not None and plan.join.right.kind == "TABLE"
+        self._joins_table = bool(plan.joins) and plan.joins[0].right.kind == "TABLE"
         self._sources: dict[str, FlinkSource] = {}
         for side, relation in zip("lr", plan.inputs, strict=False):
             reading, as_versions = readings.get(relation.topic, TopicReading()), side == "r" and self._joins_table
@@ -101,7 +101,7 @@ class _QueryStages:
         plan = self._plan
         if plan.window is not None:
             return _STREAMING_SETTINGS | ({} if plan.emit_final else _EACH_CHANGE)
-        return _STREAMING_SETTINGS | (_MINI_BATCHES if self._is_grouped and plan.join is None else {})
+        return _STREAMING_SETTINGS | (_MINI_BATCHES if self._is_grouped and not plan.joins else {})
 
     def outputs(self) -> list[str]:
         pairs = zip(self._plan.outputs, self._plan.sink.columns, strict=True)
@@ -152,7 +152,7 @@ class _QueryStages:
 
     def _row_time_ms(self) -> str:
         left = self._source_column("l", "ROWTIME")
-        if self._plan.join is None or self._joins_table:
+        if not self._plan.joins or self._joins_table:
             return left
         right = self._source_column("r", "ROWTIME")
         return f"GREATEST(COALESCE({left}, {right}), COALESCE({right}, {left}))"
@@ -175,13 +175,13 @@ class _QueryStages:
     def _filtered(self, *conditions: str) -> str:
         plan = self._plan
         conditions += () if plan.where is None else (self._sql(plan.where),)
-        if plan.join is None:
+        if not plan.joins:
             rows = self._input("l")
         elif self._joins_table:
-            conditions += (self._select("r", f"{VALUE_FIELD} IS NOT NULL"),) if plan.join.kind == "INNER" else ()
-            rows = self._table_join(plan.join)
+            conditions += (self._select("r", f"{VALUE_FIELD} IS NOT NULL"),) if plan.joins[0].kind == "INNER" else ()
+            rows = self._table_join(plan.joins[0])
         else:
-            rows = self._stream_join(plan.join)
+            rows = self._stream_join(plan.joins[0])
         return rows + (f"\nWHERE {' AND '.join(conditions)}" if conditions else "")
 
     def _left_event_time(self) -> str:

@@ -73,7 +73,7 @@ def _plan_inputs(
         return plan, RowScope([left], rules), keys
     item = select.join.right
     right = NamedInput(item.alias, "r", _relation(relations, item.name, item.position))
-    plan = plan._replace(join=plan_join(select.join, left, right, rules))
+    plan = plan._replace(joins=(plan_join(select.join, left, right, rules),))
     columns, row_key = join_keys(select.join, RowScope([left, right], rules))
     rows = RowScope([left, right], rules, row_key)
     if row_key is not None:
