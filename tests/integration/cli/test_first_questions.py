@@ -88,7 +88,7 @@ def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
     commit(logctl, f"{topic}-other", f"{topic}-other", 0)
     assert [(group["name"], group["total_lag"]) for group in lag(logctl, "--topic", topic)] == [(topic, 4)]
     assert logctl("group", "lag", "--topic", f"{topic}-missing").code == 1
-    usage = json.loads(logctl("topic", "describe", topic, "-o", "json").out)["topics"][0]["usage"]
+    usage = json.loads(logctl("topic", "describe", topic, "--usage", "-o", "json").out)["topics"][0]["usage"]
     assert (usage["records"], usage["size_bytes"] > 0, usage["last_write_ms"] > 0) == (5, True, True)
     [reader] = usage["readers"]
     assert reader.pop("last_commit_ms") >= usage["last_write_ms"]

@@ -158,6 +158,7 @@ def test_a_topic_is_described_with_its_settings_and_partitions(logctl: Logctl, n
     make_topic(logctl, name, "--partitions", "2", "--config", "cleanup.policy=compact", "--config", "retention.ms=1000")
     found = json.loads(logctl("topic", "describe", name, "-o", "json").out)["topics"][0]
     assert found["configs"] == {"cleanup.policy": "compact", "retention.ms": "1000"}
+    assert "readers_complete" in found["usage"]
     assert [(row["partition"], row["leader"], row["replicas"], row["isr"]) for row in found["partitions"]] == [
         (0, 1, [1], [1]),
         (1, 1, [1], [1]),
@@ -173,8 +174,8 @@ def test_a_topic_is_described_with_its_settings_and_partitions(logctl: Logctl, n
 
 
 def test_a_description_has_every_form(logctl: Logctl, topic: str) -> None:
-    document = json.loads(logctl("topic", "describe", topic, "-o", "json").out)
-    assert yaml.safe_load(logctl("topic", "describe", topic, "-o", "yaml").out) == document
+    document = json.loads(logctl("topic", "describe", topic, "--usage", "-o", "json").out)
+    assert yaml.safe_load(logctl("topic", "describe", topic, "--usage", "-o", "yaml").out) == document
     assert logctl("topic", "describe", topic, "-o", "name").out == f"{topic}\n"
     head, row = logctl("topic", "describe", topic, "-o", "csv").out.splitlines()
     assert head == (

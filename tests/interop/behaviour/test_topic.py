@@ -127,10 +127,10 @@ def test_what_others_created_is_listed_and_described(logctl: Logctl, fresh: Fres
     reference.admin.create_topics([NewTopic(name, 2, 1, topic_configs={"cleanup.policy": "compact"})])
     [listed] = logctl("topic", "list", name, "-o", "json").json["topics"]
     assert (listed["partitions"], listed["replication_factor"], listed["internal"]) == (2, 1, False)
-    [topic] = logctl("topic", "describe", "--topic", name, "-o", "json").json["topics"]
+    [topic] = logctl("topic", "describe", "--topic", name, "--usage", "-o", "json").json["topics"]
     assert (topic["configs"], topic["id"]) == ({"cleanup.policy": "compact"}, listed["id"])
     assert f"TopicId: {topic['id']}" in reference.script("kafka-topics", "--describe", "--topic", name)
-    [same] = logctl("topic", "describe", "--topic-id", topic["id"], "-o", "json").json["topics"]
+    [same] = logctl("topic", "describe", "--topic-id", topic["id"], "--usage", "-o", "json").json["topics"]
     assert same == topic
 
 
