@@ -57,6 +57,7 @@ class QueryPipeline:
         EventTime.create_table(database)
         self._database = database
         self._tables = tables = StepTables(database)
+        self.state_changes = tables.changes
         self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
         # The table of a stream-table join does not move the watermark.
         timed = [item for item in self._inputs if item.side == "l" or item.relation.kind == "STREAM"]

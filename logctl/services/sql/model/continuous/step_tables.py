@@ -9,6 +9,7 @@ from typing import Any, Final
 import duckdb
 
 from logctl.services.sql.model.continuous.plan import SqlExpression
+from logctl.services.sql.model.continuous.state_changes import StateChanges
 from logctl.services.sql.model.database import StatementCache
 
 # An expression that only names a column cannot fail.
@@ -20,6 +21,7 @@ class StepTables:
 
     def __init__(self, database: duckdb.DuckDBPyConnection) -> None:
         self.database = database
+        self.changes = StateChanges()
         self._statements = StatementCache()
         self.late = 0
         self.failed_rows = 0
