@@ -198,8 +198,8 @@ CASES = {
         "MAX(amount) AS highest, AVG(amount) AS mean FROM orders WHERE item <> 'c' GROUP BY customer EMIT CHANGES",
         _ORDERS,
         ("n", "priced", "total", "lowest", "highest", "mean"),
-        "SELECT customer, count(*), count(amount), sum(amount), min(amount), max(amount), avg(amount) FROM orders "
-        "WHERE item <> 'c' AND customer IS NOT NULL GROUP BY 1",
+        "SELECT customer, count(*), count(amount), total(amount), min(amount), max(amount), coalesce(avg(amount), 0) "
+        "FROM orders WHERE item <> 'c' AND customer IS NOT NULL GROUP BY 1",
     ),
     "by_offset": OracleCase(
         "TABLE",
@@ -222,8 +222,9 @@ CASES = {
         "WHERE credit IS NULL OR credit > 10 GROUP BY region EMIT CHANGES",
         _CUSTOMERS,
         ("n", "total", "mean"),
-        "SELECT region, count(*), sum(credit), avg(credit) FROM customers "
-        "WHERE (credit IS NULL OR credit > 10) AND region IS NOT NULL GROUP BY 1",
+        "SELECT region, count(c.id), total(c.credit), coalesce(avg(c.credit), 0) "
+        "FROM all_customers a LEFT JOIN customers c USING (n, region) "
+        "WHERE (a.credit IS NULL OR a.credit > 10) AND region IS NOT NULL GROUP BY 1",
     ),
     "tumbling": OracleCase(
         "TABLE",
@@ -231,7 +232,7 @@ CASES = {
         f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY item EMIT CHANGES",
         _ORDERS,
         ("n", "total"),
-        f"SELECT item, w, count(*), sum(amount) FROM {_windows(5000, 5000)} GROUP BY 1, 2",
+        f"SELECT item, w, count(*), total(amount) FROM {_windows(5000, 5000)} GROUP BY 1, 2",
         is_windowed=True,
     ),
     "hopping": OracleCase(
@@ -249,7 +250,7 @@ CASES = {
         f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY item HAVING COUNT(*) > 1 EMIT FINAL",
         _ORDERS,
         ("n", "total"),
-        f"SELECT item, w, count(*), sum(amount) FROM {_windows(5000, 5000)} "
+        f"SELECT item, w, count(*), total(amount) FROM {_windows(5000, 5000)} "
         f"WHERE w + 5000 + {GRACE_MS} <= (SELECT max(t) FROM all_orders) GROUP BY 1, 2 HAVING count(*) > 1",
         is_windowed=True,
     ),
@@ -308,7 +309,7 @@ CASES = {
         f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY o.item EMIT FINAL",
         _TWO_STREAMS,
         ("n", "total"),
-        f"{_PAIRS} SELECT item, t / 5000 * 5000 AS w, count(*), sum(paid) FROM {_LEFT_JOINED} "
+        f"{_PAIRS} SELECT item, t / 5000 * 5000 AS w, count(*), total(paid) FROM {_LEFT_JOINED} "
         f"WHERE w + 5000 + {GRACE_MS} <= {_WATERMARK} - 5000 - {GRACE_MS} GROUP BY 1, 2",
         is_windowed=True,
     ),

@@ -141,14 +141,6 @@ def test_filtered_table_gives_a_tombstone_only_for_a_key_that_passed(start):
     assert query.pipeline.state_rows() == 0
 
 
-def test_emptied_group_gets_a_tombstone_and_leaves_the_state(start):
-    query = start("SELECT region, COUNT(*) AS n FROM customers GROUP BY region EMIT CHANGES")
-    query.rows(customer(0, "n"))
-    assert query.rows(customer(1, "s")) == [("n", None), ("s", 1)]
-    assert query.rows(customer(2, None), customer(3, "e", key=None)) == [("s", None)]
-    assert (query.pipeline.state_rows(), query.last.failed_rows) == (0, 1)
-
-
 def test_retracted_doubles_leave_no_trace_in_a_sum(start):
     table = declare("TABLE", "id VARCHAR PRIMARY KEY, g INT, v DOUBLE")
     query = start("SELECT g, SUM(v * v) AS total FROM t GROUP BY g EMIT CHANGES", table)

@@ -1,16 +1,34 @@
-"""The state of each aggregate function: columns that rows are added to, and for tables also subtracted from."""
+"""The state of each aggregate function: columns that rows are added to, and for tables also subtracted from.
+
+Any number of states merge into one, in any order, so neither the size of the steps nor the merging of sessions changes
+a result. For that, a value whose position matters is stored with its row's `_order`."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logctl.services.sql.model.continuous.plan import AggregateCall
+from logctl.services.sql.model.continuous.plan import AggregateCall, AggregateFunction
+from logctl.services.sql.model.ksql.type_rules import is_nested, struct_fields
 
 # 10^12 values of this many digits fit into DECIMAL(38).
 _MAX_SUMMED_DIGITS: Final = 26
 # As a fixed-point number, a double below _FIXED_POINT has this many bits on either side of the point.
 _FIXED_POINT: Final = f"{float(1 << 80)!r}::DOUBLE"
+_ENTRIES: Final = "unnest(flatten(list({0}))) AS entries(e)"
+_MOMENTS: Final = {
+    "n": "sum(e.n)",
+    "x": "any_value(center.x)",
+    "y": "any_value(center.y)",
+    "sx": "sum(e.sx + e.n * dx)",
+    "sy": "sum(e.sy + e.n * dy)",
+    "sxx": "sum(e.sxx + 2 * dx * e.sx + e.n * dx * dx)",
+    "syy": "sum(e.syy + 2 * dy * e.sy + e.n * dy * dy)",
+    "sxy": "sum(e.sxy + dx * e.sy + dy * e.sx + e.n * dx * dy)",
+}
+"""The count, a center (x, y), and the sums of the distances from the center and of their products. Each with its
+merge over the parts `e`, whose centers are `dx` and `dy` away from the common center."""
 
 
 class StateColumn(NamedTuple):
@@ -39,29 +57,40 @@ class Accumulator(NamedTuple):
     result: str
 
 
+class _Argument(NamedTuple):
+    """`name`: of the column. `is_given`: the condition for a row that the aggregate does not skip."""
+
+    name: str
+    type: str
+    order_type: str
+    retracts: bool
+    is_given: str
+
+
 def accumulator(call: AggregateCall, value: str, order_type: str, *, retracts: bool) -> Accumulator:
-    """`value` names the column of the argument, and starts the names of the state's columns. Rows also have `_order`
-    and `_sign`, which is -1 for a row that is retracted. Null arguments are skipped."""
+    """`value` names the column of the argument, and starts the names of the state's columns. Rows also have `_sign`,
+    and `_order` if the call `is_ordered`. `_sign` is -1 for a row that is retracted, and 0 for a row that only names
+    its group and whose arguments are null."""
     if call.argument is None:
         return Accumulator([], "_rows")
-    value_type = call.argument.type
-    count = StateColumn(f"{value}_count", "BIGINT", f"CASE WHEN {value} IS NULL THEN 0 ELSE _sign END")
-    if call.function == "COUNT":
-        return Accumulator([count], count.name)
-    if call.function in ("MIN", "MAX"):
-        extreme = StateColumn(f"{value}_extreme", value_type, value, call.function + "({0})")
-        return Accumulator([extreme], extreme.name)
-    if call.function in ("EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET"):
-        chosen = StateColumn(
-            f"{value}_chosen",
-            f"STRUCT(o {order_type}, v {value_type})",
-            f"CASE WHEN {value} IS NOT NULL THEN {{'o': _order, 'v': {value}}} END",
-            ("arg_min" if call.function == "EARLIEST_BY_OFFSET" else "arg_max") + "({0}, ({0}).o)",
-        )
-        return Accumulator([chosen], f"{chosen.name}.v")
-    total = _sum(value, value_type, retracts)
-    result = total.result if call.function == "SUM" else f"CAST({total.result} AS DOUBLE) / {count.name}"
-    return Accumulator([count, *total.columns], f"CASE WHEN {count.name} > 0 THEN {result} END")
+    keeps_nulls = call.keeps_nulls or call.function in ("COLLECT_LIST", "COLLECT_SET", "HISTOGRAM", "ATTR")
+    is_given = "_sign <> 0" if keeps_nulls else f"{value} IS NOT NULL"
+    return _ACCUMULATORS[call.function](call, _Argument(value, call.argument.type, order_type, retracts, is_given))
+
+
+# -- numbers -----------------------------------------------------------------------------------------------------------
+
+
+def _count(call: AggregateCall, value: _Argument) -> Accumulator:
+    count = StateColumn(f"{value.name}_count", "BIGINT", f"CASE WHEN {value.is_given} THEN _sign ELSE 0 END")
+    return Accumulator([count], count.name)
+
+
+def _total(call: AggregateCall, value: _Argument) -> Accumulator:
+    count, total = _count(call, value), _sum(value.name, value.type, value.retracts)
+    result = f"CAST({total.result} AS DOUBLE) / {count.result}" if call.function == "AVG" else total.result
+    otherwise = "" if call.is_null_without_values else " ELSE 0"
+    return Accumulator([*count.columns, *total.columns], f"CASE WHEN {count.result} > 0 THEN {result}{otherwise} END")
 
 
 def _sum(value: str, value_type: str, retracts: bool) -> Accumulator:
@@ -107,3 +136,158 @@ def _reversible_sum(value: str) -> Accumulator:
             WHEN {value}_above > 0 THEN 'inf'::DOUBLE WHEN {value}_below > 0 THEN '-inf'::DOUBLE
             ELSE {value}_whole::DOUBLE + {value}_fraction::DOUBLE / {_FIXED_POINT} + {value}_other END""",
     )
+
+
+def _moments(call: AggregateCall, value: _Argument) -> Accumulator:
+    """The center is one of the values: sums of plain squares would lose the spread of large, close values."""
+    x, y = (f"{value.name}.x", f"{value.name}.y") if call.function == "CORRELATION" else (value.name, value.name)
+    name = f"{value.name}_moments"
+    fields = dict.fromkeys(_MOMENTS, "0") | {"n": "_sign", "x": x, "y": y}
+    of_row = ", ".join(f"{field} := {sql}::DOUBLE" for field, sql in fields.items())
+    merge = f"""(SELECT struct_pack({", ".join(f"{field} := {sql}" for field, sql in _MOMENTS.items())})
+        FROM (SELECT *, e.x - center.x AS dx, e.y - center.y AS dy
+            FROM (SELECT e, arg_max(e, abs(e.n)) OVER () AS center FROM unnest(list({{0}})) AS parts(e))))"""
+    column = StateColumn(
+        name,
+        f"STRUCT({', '.join(f'{field} DOUBLE' for field in _MOMENTS)})",
+        f"CASE WHEN {x} IS NOT NULL AND {y} IS NOT NULL THEN struct_pack({of_row}) END",
+        merge,
+        # Rounding errors end when the last value is retracted.
+        f"CASE WHEN sum({{0}}.n) > 0 THEN {merge} END",
+    )
+    xx, yy, xy = (f"({name}.n * {name}.s{a}{b} - {name}.s{a} * {name}.s{b})" for a, b in ("xx", "yy", "xy"))
+    if call.function == "CORRELATION":
+        is_defined = f"{name}.n > 1 AND {xx} > 0 AND {yy} > 0"
+        return Accumulator([column], f"CASE WHEN {is_defined} THEN {xy} / sqrt({xx} * {yy}) ELSE 'nan'::DOUBLE END")
+    variance = f"CASE WHEN {name}.n > 1 THEN greatest({xx}, 0) / ({name}.n * ({name}.n - 1)) ELSE 0 END"
+    return Accumulator([column], variance if call.function == "STDDEV_SAMP" else f"sqrt({variance})")
+
+
+# -- chosen values -----------------------------------------------------------------------------------------------------
+
+
+def _sort_key(sql: str, type_: str) -> str:
+    """Return an expression that sorts as the value does in Java: bytes are signed, and strings are UTF-16."""
+    if type_ == "BLOB":
+        return f"list_transform(regexp_extract_all(hex({sql}), '..'), lambda _h: xor(('0x' || _h)::UTINYINT, 128))"
+    if type_ == "VARCHAR":
+        return f"regexp_replace({sql}, '[' || chr(57344) || '-' || chr(65535) || ']', chr(1114111) || '\\0', 'g')"
+    return sql
+
+
+def _extreme(call: AggregateCall, value: _Argument) -> Accumulator:
+    key = _sort_key("{0}", value.type)
+    merge = call.function + "({0})" if key == "{0}" else f"arg_{call.function.lower()}({{0}}, {key})"
+    extreme = StateColumn(f"{value.name}_extreme", value.type, value.name, merge)
+    return Accumulator([extreme], extreme.name)
+
+
+def _by_offset(call: AggregateCall, value: _Argument) -> Accumulator:
+    is_earliest = call.function == "EARLIEST_BY_OFFSET"
+    if call.limit is not None:
+        kept = f"[:{call.limit}]" if is_earliest else f"[-{call.limit}:]"
+        return _ordered_values(value, f"list_sort(flatten(list({{0}}))){kept}")
+    chosen = StateColumn(
+        f"{value.name}_chosen",
+        f"STRUCT(o {value.order_type}, v {value.type})",
+        f"CASE WHEN {value.is_given} THEN {{'o': _order, 'v': {value.name}}} END",
+        ("arg_min" if is_earliest else "arg_max") + "({0}, ({0}).o)",
+    )
+    return Accumulator([chosen], f"{chosen.name}.v")
+
+
+# -- arrays and maps ---------------------------------------------------------------------------------------------------
+
+
+def _entries(value: _Argument, fields: dict[str, tuple[str, str]], merge: str) -> StateColumn:
+    """Return a list of structs, to which a row gives one. `fields`: the type of each field, and its value for a row."""
+    entry_type = ", ".join(f"{field} {type_}" for field, (type_, _) in fields.items())
+    entry = ", ".join(f"{field} := {sql}" for field, (_, sql) in fields.items())
+    of_row = f"CASE WHEN {value.is_given} THEN [struct_pack({entry})] END"
+    return StateColumn(f"{value.name}_entries", f"STRUCT({entry_type})[]", of_row, f"coalesce({merge}, [])")
+
+
+def _values_of(column: StateColumn) -> Accumulator:
+    return Accumulator([column], f"list_transform({column.name}, lambda _e: _e.v)")
+
+
+def _ordered_values(value: _Argument, merge: str) -> Accumulator:
+    return _values_of(_entries(value, {"o": (value.order_type, "_order"), "v": (value.type, value.name)}, merge))
+
+
+def _distinct_values(value: _Argument, order: str = "e.v", limit: int | None = None) -> StateColumn:
+    merge = f"(SELECT list(e ORDER BY {order})[:{limit or ''}] FROM (SELECT DISTINCT e FROM {_ENTRIES}))"
+    return _entries(value, {"v": (value.type, value.name)}, merge)
+
+
+def _counted(value: _Argument, fields: dict[str, tuple[str, str]]) -> StateColumn:
+    """Return the distinct entries in their order, each with the number `n` of its rows."""
+    selected, named = (", ".join(form.format(field) for field in fields) for form in ("e.{0} AS {0}", "{0} := {0}"))
+    merge = f"""(SELECT list(struct_pack({named}, n := n) ORDER BY {", ".join(fields)})
+        FROM (SELECT {selected}, sum(e.n) AS n FROM {_ENTRIES} GROUP BY {", ".join(fields)}) WHERE n <> 0)"""
+    return _entries(value, {**fields, "n": ("BIGINT", "_sign")}, merge)
+
+
+def _collect_list(call: AggregateCall, value: _Argument) -> Accumulator:
+    if not value.retracts:
+        return _ordered_values(value, "list_sort(flatten(list({0})))")
+    # Rows of a join can share their order.
+    column = _counted(value, {"o": (value.order_type, "_order"), "v": (value.type, value.name)})
+    repeated = "list_transform(range(_e.n), lambda _i: _e.v)"
+    return Accumulator([column], f"flatten(list_transform({column.name}, lambda _e: {repeated}))")
+
+
+def _collect_set(call: AggregateCall, value: _Argument) -> Accumulator:
+    firsts = f"SELECT min(e.o) AS o, e.v AS v FROM {_ENTRIES} GROUP BY v"
+    return _ordered_values(value, f"(SELECT list(struct_pack(o := o, v := v) ORDER BY o, v) FROM ({firsts}))")
+
+
+def _count_distinct(call: AggregateCall, value: _Argument) -> Accumulator:
+    """For groups that merge. Other groups keep their values in `DistinctValues`."""
+    column = _distinct_values(value)
+    return Accumulator([column], f"len({column.name})")
+
+
+def _top(call: AggregateCall, value: _Argument) -> Accumulator:
+    """Of equal values, the earlier row comes first."""
+    if call.function == "TOPKDISTINCT":
+        return _values_of(_distinct_values(value, f"{_sort_key('e.v', value.type)} DESC", call.limit))
+    field = ".sort_col" if is_nested(value.type) else ""
+    sort_type = struct_fields(value.type)["sort_col"] if field else value.type
+    ranked = f"list(e ORDER BY {_sort_key(f'e.v{field}', sort_type)} DESC, e.o, e.v)[:{call.limit}]"
+    value = value._replace(is_given=f"{value.name}{field} IS NOT NULL")
+    return _ordered_values(value, f"(SELECT {ranked} FROM {_ENTRIES})")
+
+
+def _histogram(call: AggregateCall, value: _Argument) -> Accumulator:
+    """A map has no null key, so nulls are counted under the key that ksqlDB writes for them in JSON."""
+    column = _counted(value, {"v": ("VARCHAR", f"coalesce({value.name}, 'null')")})
+    return Accumulator([column], f"map_from_entries({column.name})")
+
+
+def _attribute(call: AggregateCall, value: _Argument) -> Accumulator:
+    """The value that all rows share, or null. Over a stream, a second value decides that for good."""
+    column = _counted(value, {"v": (value.type, value.name)}) if value.retracts else _distinct_values(value, limit=2)
+    return Accumulator([column], f"CASE WHEN len({column.name}) = 1 THEN {column.name}[1].v END")
+
+
+_ACCUMULATORS: Final[dict[AggregateFunction, Callable[[AggregateCall, _Argument], Accumulator]]] = {
+    "COUNT": _count,
+    "COUNT_DISTINCT": _count_distinct,
+    "SUM": _total,
+    "SUM_LIST": _total,
+    "AVG": _total,
+    "STDDEV_SAMP": _moments,
+    "STDDEV_SAMPLE": _moments,
+    "CORRELATION": _moments,
+    "MIN": _extreme,
+    "MAX": _extreme,
+    "TOPK": _top,
+    "TOPKDISTINCT": _top,
+    "EARLIEST_BY_OFFSET": _by_offset,
+    "LATEST_BY_OFFSET": _by_offset,
+    "COLLECT_LIST": _collect_list,
+    "COLLECT_SET": _collect_set,
+    "HISTOGRAM": _histogram,
+    "ATTR": _attribute,
+}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from logctl.services.sql.model.continuous.accumulators import StateColumn, accumulator
+from logctl.services.sql.model.continuous.distinct_values import DistinctValues
 from logctl.services.sql.model.continuous.inputs import QueryInput
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
 from logctl.services.sql.model.continuous.output import StepOutput
@@ -31,25 +32,37 @@ class GroupAggregation:
             StateColumn("_time_ms", "BIGINT", "_time_ms", "max({0})"),
             StateColumn("_is_in_result", "BOOLEAN", "false", "bool_or({0})"),
         ]
-        for number, call in enumerate(plan.aggregates):
-            if call.argument is not None:
-                self._values[f"x{number}"] = call.argument
-            columns, result = accumulator(call, f"x{number}", order_type, retracts=is_over_table)
-            self._columns += columns
-            self._results[f"a{number}"] = SqlExpression(result, call.type)
         keys = {name: value.type for name, value in self._groups.items()}
+        closing = None
         if plan.window is not None:
             keys["_window_ms"] = "BIGINT"
             closing = f"_window_ms + {plan.window.size_ms + plan.window.grace_ms}"
             self._columns.append(StateColumn("_expires_ms", "BIGINT", closing, "max({0})"))
         self._keys = list(keys)
+        self._distinct: list[DistinctValues] = []
+        self._add_aggregates(keys, closing, order_type)
         self._state = KeyedState(tables, "state_groups", keys, {column.name: column.type for column in self._columns})
-        self.states = [self._state]
+        self.states = [self._state, *(values.state for values in self._distinct)]
         self._source_rows: KeyedState | None = None
         if is_over_table:
             types = {name: value.type for name, value in self._values.items()}
+            if any(call.is_ordered for call in plan.aggregates):
+                types["_order"] = order_type
             self._source_rows = KeyedState(tables, "state_source_rows", {"_key": source.key_type}, types)
             self.states.append(self._source_rows)
+
+    def _add_aggregates(self, keys: dict[str, str] | None, closing: str | None, order_type: str) -> None:
+        """`keys` and `closing`: as for `DistinctValues`. `keys` is None if groups can merge."""
+        for number, call in enumerate(self._plan.aggregates):
+            name = f"x{number}"
+            columns, result = accumulator(call, name, order_type, retracts=self._plan.source.kind == "TABLE")
+            if call.argument is not None:
+                self._values[name] = call.argument
+                if call.function == "COUNT_DISTINCT" and keys is not None:
+                    self._distinct.append(DistinctValues(self._tables, name, call.argument.type, keys, closing))
+                    columns, result = self._distinct[-1].accumulator
+            self._columns += columns
+            self._results[f"a{number}"] = SqlExpression(result, call.type)
 
     def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
         if rows is not None:
@@ -58,6 +71,8 @@ class GroupAggregation:
         window = self._plan.window
         if window is None or _closed_windows(window, watermark_ms) == _closed_windows(window, previous_watermark_ms):
             return
+        for values in self._distinct:
+            values.state.remove_expired(watermark_ms)
         if not self._plan.emit_final:
             self._state.remove_expired(watermark_ms)
         elif self._state.take_expired(watermark_ms, "step_closed"):
@@ -67,12 +82,13 @@ class GroupAggregation:
     @property
     def _is_grouped(self) -> str:
         """A row with a null grouping value belongs to no group."""
-        return " AND ".join(["_passes", *(f"{name} IS NOT NULL" for name in self._groups)])
+        connective = " OR " if self._plan.groups_partial_keys else " AND "
+        return f"_passes AND ({connective.join(f'{name} IS NOT NULL' for name in self._groups) or 'true'})"
 
     def _stream_changes(self, rows: str) -> str:
         window = self._plan.window
         carried = ["_time_ms"] if window is None else ["_time_ms", "_arrival_ms"]
-        if any(call.function.endswith("_BY_OFFSET") for call in self._plan.aggregates):
+        if any(call.is_ordered for call in self._plan.aggregates):
             carried.append("_order")
         present = f"(FROM {rows} WHERE NOT _is_tombstone)"
         self._tables.fill("step_evaluated", evaluate(present, self._values, carried, self._plan.where))
@@ -101,11 +117,17 @@ class GroupAggregation:
         source_rows.take("step_evaluated", "step_retracted")
         added = f"(FROM step_evaluated WHERE _is_last AND NOT _is_tombstone AND {self._is_grouped})"
         source_rows.insert(added)
-        return f"""SELECT {source_rows.columns}, _time_ms, 1 AS _sign FROM {added}
+        changes = f"""SELECT {source_rows.columns}, _time_ms, 1 AS _sign FROM {added}
             UNION ALL SELECT old.*, new._time_ms, -1 FROM step_retracted AS old
             JOIN step_evaluated AS new ON old._key IS NOT DISTINCT FROM new._key WHERE _is_last"""
+        if not self._plan.keeps_empty_groups:
+            return changes
+        # A row that this step has also replaced leaves its group behind, as it would in smaller steps.
+        replaced = f"FROM step_evaluated WHERE NOT _is_last AND NOT _is_tombstone AND {self._is_grouped}"
+        return f"({changes}) UNION ALL BY NAME SELECT {', '.join(self._groups)}, _time_ms, 0 AS _sign {replaced}"
 
     def _update(self, changes: str) -> None:
+        changes = " UNION ALL BY NAME ".join([changes, *(values.add(changes) for values in self._distinct)])
         grouping = f"GROUP BY {', '.join(self._keys)}" if self._keys else "HAVING count(*) > 0"
         over_rows = ", ".join([*self._keys, *(column.over_rows for column in self._columns)])
         if not self._tables.fill("step_groups", f"SELECT {over_rows} FROM ({changes}) {grouping}"):
@@ -118,7 +140,7 @@ class GroupAggregation:
             self._state.insert(merged)
             return
         self._evaluate_groups(merged)
-        self._state.insert("(SELECT * REPLACE (_passes AS _is_in_result) FROM step_results WHERE _rows > 0)")
+        self._state.insert("(SELECT * REPLACE (_passes AS _is_in_result) FROM step_results WHERE _rows > 0 OR _passes)")
         self._emit()
 
     def _evaluate_groups(self, groups: str) -> None:
@@ -131,12 +153,14 @@ class GroupAggregation:
         results = evaluate(
             rows, self._output.expressions, carried, self._plan.having, keeps_rejected=True, failed_before="_has_failed"
         )
-        not_empty = "_passes AND _rows > 0 AS _passes, _has_failed AND _rows > 0 AS _has_failed"
-        self._tables.fill("step_results", f"SELECT * REPLACE ({not_empty}) FROM ({results})")
+        if not self._plan.keeps_empty_groups:
+            not_empty = "_passes AND _rows > 0 AS _passes, _has_failed AND _rows > 0 AS _has_failed"
+            results = f"SELECT * REPLACE ({not_empty}) FROM ({results})"
+        self._tables.fill("step_results", results)
         self._tables.count_faults("step_results")
 
     def _emit(self) -> None:
-        """A group that was in the result, and now is empty or fails HAVING, gets a tombstone."""
+        """A group that was in the result, and no longer is, gets a tombstone."""
         window = "" if self._plan.window is not None else ", NULL::BIGINT AS _window_ms"
         changes = f"(SELECT *, NOT _passes AS _is_tombstone{window} FROM step_results WHERE _passes OR _is_in_result)"
         self._output.fill(changes, ", ".join(["_time_ms", *reversed(self._keys)]))

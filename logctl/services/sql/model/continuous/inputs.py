@@ -108,7 +108,7 @@ def _needs_stream_time(plan: QueryPlan) -> bool:
     """Only plain aggregates over a stream depend neither on time nor on order."""
     if plan.window or plan.joins or plan.source.kind == "TABLE" or not (plan.group_by or plan.aggregates):
         return True
-    return any(call.function.endswith("_BY_OFFSET") for call in plan.aggregates)
+    return any(call.is_ordered for call in plan.aggregates)
 
 
 def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.plan import TABLE_AGGREGATES, QueryPlan
 
 # A ROWTIME plus a few durations fits into BIGINT.
 MAX_DURATION_MS: Final = 1 << 60
@@ -19,10 +19,10 @@ def check_plan(plan: QueryPlan) -> None:
         if window is not None or join is not None:
             raise UsageError(f"{plan.source.name} is a table, but windows and joins need a stream in the FROM clause.")
         for call in plan.aggregates:
-            if call.function not in ("COUNT", "SUM", "AVG"):
+            if call.function not in TABLE_AGGREGATES:
                 raise UsageError(
                     f"{call.function} cannot aggregate table {plan.source.name}, whose rows can be updated.",
-                    "To aggregate a table, use COUNT, SUM or AVG.",
+                    f"The aggregates over a table are {', '.join(TABLE_AGGREGATES)}.",
                 )
     if join is not None and join.right.kind == "TABLE" and join.kind == "FULL":
         raise UsageError(

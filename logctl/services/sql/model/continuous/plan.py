@@ -15,7 +15,7 @@ TIMESTAMP, T[], MAP(VARCHAR, T) and STRUCT("NAME" T, ...).
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, get_args
 
 from logctl.services.sql.model.ksql.rules import CURRENT_VERSION
 
@@ -24,7 +24,16 @@ if TYPE_CHECKING:
 
 RelationKind = Literal["STREAM", "TABLE"]
 JoinKind = Literal["INNER", "LEFT", "FULL"]
-AggregateFunction = Literal["COUNT", "SUM", "AVG", "MIN", "MAX", "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET"]
+TableAggregate = Literal[
+    "COUNT", "SUM", "SUM_LIST", "AVG", "STDDEV_SAMP", "STDDEV_SAMPLE", "CORRELATION", "COLLECT_LIST", "HISTOGRAM",
+    "ATTR",
+]  # fmt: skip
+AggregateFunction = Literal[
+    TableAggregate, "MIN", "MAX", "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET", "COLLECT_SET", "COUNT_DISTINCT", "TOPK",
+    "TOPKDISTINCT",
+]  # fmt: skip
+TABLE_AGGREGATES: Final[tuple[str, ...]] = get_args(TableAggregate)
+"""The aggregates that can retract a value."""
 DataFormat = Literal["NONE", "KAFKA", "JSON", "DELIMITED", "JSON_SR", "AVRO", "PROTOBUF"]
 NullableForm = Literal["OPTIONAL", "WRAPPER"]
 
@@ -116,11 +125,21 @@ class TimeWindow(NamedTuple):
 
 
 class AggregateCall(NamedTuple):
-    """`argument`: None for COUNT(*). `type`: of the result."""
+    """`argument`: None for COUNT(*), and a struct if the function takes several values. `type`: of the result.
+    `limit`: the N of TOPK and the like. `keeps_nulls`: a `_BY_OFFSET` function was told not to ignore nulls.
+    `is_null_without_values`: SUM or AVG of no values is null instead of 0."""
 
     function: AggregateFunction
     argument: SqlExpression | None
     type: str
+    limit: int | None = None
+    keeps_nulls: bool = False
+    is_null_without_values: bool = False
+
+    @property
+    def is_ordered(self) -> bool:
+        """Whether the result depends on the order of the rows."""
+        return self.function in ("EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET", "COLLECT_LIST", "COLLECT_SET", "TOPK")
 
 
 class QueryPlan(NamedTuple):
@@ -136,6 +155,10 @@ class QueryPlan(NamedTuple):
     aggregates: tuple[AggregateCall, ...] = ()
     having: SqlExpression | None = None
     emit_final: bool = False
+    keeps_empty_groups: bool = False
+    """A group stays in the result when the last row of the table has left it."""
+    groups_partial_keys: bool = False
+    """A row belongs to a group unless all its grouping values are null."""
 
     @property
     def inputs(self) -> tuple[SqlRelation, ...]:

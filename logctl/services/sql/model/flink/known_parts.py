@@ -10,6 +10,7 @@ from logctl.services.sql.model.flink.syntax import unsupported
 TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "QueryPlan": (
         "source", "sink", "outputs", "joins", "where", "group_by", "window", "aggregates", "having", "emit_final",
+        "keeps_empty_groups", "groups_partial_keys",
     ),
     "SqlRelation": (
         "key_options", "value_options", "is_source", "version",
@@ -20,10 +21,12 @@ TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "SqlExpression": ("sql", "type", "tree"),
     "StreamJoin": ("right", "kind", "left_key", "right_key", "before_ms", "after_ms", "grace_ms"),
     "TimeWindow": ("size_ms", "advance_ms", "grace_ms"),
-    "AggregateCall": ("function", "argument", "type"),
+    "AggregateCall": ("function", "argument", "type", "is_null_without_values"),
 }  # fmt: skip
 """By class: the fields that the translation carries out, or that do not change a job."""
 REFUSED_FIELDS: Final[Mapping[str, str]] = {
+    "AggregateCall.limit": "{function} with a number of values",
+    "AggregateCall.keeps_nulls": "{function} that does not ignore nulls",
     "FormatOptions.is_wrapped": "the property WRAP_SINGLE_VALUE",
     "FormatOptions.delimiter": "the format DELIMITED",
     "FormatOptions.schema_name": "the property KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME",

@@ -87,6 +87,7 @@ class _QueryStages:
             hint = "join the streams in one query, and aggregate its result in a second query"
             raise unsupported("a window over a join of two streams", hint)
         self._plan = plan
+        self._readings = readings
         self._joins_table = bool(plan.joins) and plan.joins[0].right.kind == "TABLE"
         self._sources: dict[str, FlinkSource] = {}
         for side, relation in zip("lr", plan.inputs, strict=False):
@@ -231,21 +232,48 @@ class _QueryStages:
         inputs = [f"(SELECT * FROM {self._input(s)} WHERE {arrival[s]} <= {open_until[s]}) AS {s}" for s in "lr"]
         return f"{inputs[0]}\n{join.kind} JOIN {inputs[1]} ON {' AND '.join(conditions)}"
 
+    def _group_values(self) -> dict[str, str]:
+        return {f"g{number}": cast(self._sql(group), group.type) for number, group in enumerate(self._plan.group_by)}
+
+    def _grouped_rows(self, columns: Mapping[str, str]) -> str:
+        """A query for the columns of each row that belongs to a group."""
+        conditions = [f"{sql} IS NOT NULL" for sql in self._group_values().values()]
+        if self._plan.groups_partial_keys:
+            conditions = [f"({' OR '.join(conditions)})"]
+        named = ", ".join(f"{sql} AS {name}" for name, sql in columns.items()) or "1 AS v"
+        return f"SELECT {named}\nFROM {self._filtered(*conditions)}"
+
+    def _past_groups(self, arguments: Mapping[str, SqlExpression]) -> str:
+        """A query with a row of null arguments for each group that the table has ever had. Flink deletes a group
+        without rows, and these rows are never retracted: they come from reading the table's topic as a stream."""
+        plan = self._plan._replace(source=self._plan.source._replace(kind="STREAM", timestamp_column=None))
+        reading = self._readings.get(plan.source.topic, TopicReading())._replace(group_id=None)
+        stream = _QueryStages(plan, {plan.source.topic: reading})
+        self._sources["past"] = stream._sources["l"]
+        self._sources["past"].name = "source_past"
+        groups = stream._group_values()
+        nulls = (f"{cast('NULL', argument.type)} AS {name}" for name, argument in arguments.items())
+        distinct = f"SELECT DISTINCT * FROM ({stream._grouped_rows(groups)})"
+        return f"SELECT {', '.join([*groups, *nulls])} FROM ({distinct})"
+
     def _groups(self) -> str:
         plan = self._plan
-        groups = {f"g{number}": cast(self._sql(group), group.type) for number, group in enumerate(plan.group_by)}
-        inputs, results = dict(groups), list(groups)
+        groups = self._group_values()
+        results, arguments = list(groups), {}
         for number, call in enumerate(plan.aggregates):
+            if plan.keeps_empty_groups and call.argument is None:
+                call = call._replace(argument=SqlExpression("1", "INTEGER"))
             if call.argument is not None:
-                inputs[f"v{number}"] = cast(self._sql(call.argument), call.argument.type)
+                arguments[f"v{number}"] = call.argument
             results.append(f"{_aggregate(call, f'v{number}')} AS a{number}")
+        inputs = groups | {name: cast(self._sql(a) if a.tree else a.sql, a.type) for name, a in arguments.items()}
         if plan.source.kind == "STREAM":
             inputs["row_ms"] = self._row_time_ms()
             results.append("MAX(row_ms) AS time_ms")
         if plan.window is not None:
             inputs |= {"event_time": self._left_event_time(), "stream_ms": self._stream_time_ms("l")}
-        named = ", ".join(f"{sql} AS {name}" for name, sql in inputs.items()) or "1 AS v"
-        rows = f"(SELECT {named}\nFROM {self._filtered(*(f'{sql} IS NOT NULL' for sql in groups.values()))})"
+        rows = self._grouped_rows(inputs)
+        rows = f"({rows}\nUNION ALL {self._past_groups(arguments)})" if plan.keeps_empty_groups else f"({rows})"
         keys = list(groups)
         if plan.window is not None:
             rows = _windowed(rows, list(inputs), plan.window)
@@ -271,7 +299,8 @@ def _aggregate(call: AggregateCall, value: str) -> str:
     if call.argument is None:
         return "COUNT(*)"
     if call.function in ("SUM", "AVG"):
-        return cast(f"{call.function}({cast(value, call.type)})", call.type)
+        total = f"{call.function}({cast(value, call.type)})"
+        return cast(total if call.is_null_without_values else f"COALESCE({total}, 0)", call.type)
     if call.function != "COUNT" and (type_rules.is_nested(call.type) or call.type == "BLOB"):
         raise unsupported(f"{call.function} over values of the type {type_rules.ksql_type_name(call.type)}")
     return f"{_RENAMED_AGGREGATES.get(call.function, call.function)}({value})"

@@ -12,7 +12,7 @@ from logctl.services.sql.model.ksql.expressions import compile_condition, compil
 from logctl.services.sql.model.ksql.joins import DAY_MS, join_keys, plan_join
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
 from logctl.services.sql.model.ksql.relations import check_key_type
-from logctl.services.sql.model.ksql.rules import QueryRules
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.scopes import GroupScope, NamedInput, RowScope
 from logctl.services.sql.model.ksql.select_list import OutputColumn, output_columns
 from logctl.services.sql.model.ksql.sinks import ResultKey, with_existing_sink, with_new_sink, with_push_sink
@@ -129,9 +129,18 @@ def _plan_groups(
         aggregates=tuple(groups.aggregates),
         having=having,
         emit_final=select.emit_final,
+        keeps_empty_groups=plan.source.kind == "TABLE" and not rows.rules.keeps(FormerRule.EMPTY_GROUP_DELETED),
+        groups_partial_keys=_is_stream_key(group_by, rows) and not rows.rules.keeps(FormerRule.PARTIAL_KEY_SKIPPED),
     )
     keys = [ResultKey((f"g{n}",), f"the GROUP BY {_label(node)}") for n, node in enumerate(select.group_by)]
     return plan, columns, keys
+
+
+def _is_stream_key(group_by: Sequence[SqlExpression], rows: RowScope) -> bool:
+    """Return whether a stream is grouped by its key of several columns. ksqlDB then takes each key as it is."""
+    source, *joined = rows.inputs
+    key = [source.column(column.name).sql for column in source.relation.key_columns]
+    return source.relation.kind == "STREAM" and not joined and len(key) > 1 and key == [value.sql for value in group_by]
 
 
 def _plan_partitioning(select: SelectClauses, rows: RowScope) -> tuple[Sequence[SelectItem], list[ResultKey]]:

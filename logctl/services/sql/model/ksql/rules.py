@@ -16,6 +16,10 @@ CURRENT_VERSION: Final = 2
 class FormerRule(Enum):
     """A rule of version 1. The value says what the query does, and what a new definition would do."""
 
+    NULL_SUM = "SUM and AVG of no values are null; in a new query they are 0."
+    EMPTY_GROUP_DELETED = "A group that loses its last row is deleted; a new query keeps it, with a count of 0."
+    PARTIAL_KEY_SKIPPED = "A record with a null in a key column is in no group; a new query groups the record."
+
 
 class QueryRules:
     """The rules for planning one statement. `kept`: the former rules that have affected the plan."""

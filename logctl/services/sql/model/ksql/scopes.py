@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Final, cast
+from typing import Final
 
 from sqlglot import exp
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.continuous.plan import AggregateCall, AggregateFunction, SqlExpression, SqlRelation
+from logctl.services.sql.model.continuous.plan import AggregateCall, SqlExpression, SqlRelation
 from logctl.services.sql.model.database import quote_name
-from logctl.services.sql.model.ksql import type_rules as types
+from logctl.services.sql.model.ksql.aggregate_functions import call_aggregate
 from logctl.services.sql.model.ksql.expression_parser import identifier
 from logctl.services.sql.model.ksql.expressions import compile_expression
 from logctl.services.sql.model.ksql.functions import AGGREGATES
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal, spelling_hint
-from logctl.services.sql.model.ksql.rules import QueryRules
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 
 PSEUDO_COLUMNS: Final = {"ROWTIME": "BIGINT", "ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"}
 WINDOW_COLUMNS: Final = {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
@@ -110,7 +110,7 @@ class GroupScope:
         self._has_window = has_window
         self._groups = {group.sql: _slot(f"g{n}", group.type) for n, group in enumerate(group_by)}
         self._group_classes = {type(group.tree.unnest()) for group in group_by if group.tree is not None}
-        self._slots: dict[tuple[str, str], SqlExpression] = {}
+        self._slots: dict[AggregateCall, SqlExpression] = {}
 
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if is_aggregate(node):
@@ -138,21 +138,11 @@ class GroupScope:
         raise refusal(node, f"The column {node.name} is neither in GROUP BY nor inside an aggregate.", hint)
 
     def _aggregate(self, node: exp.Expression) -> SqlExpression:
-        name, arguments = cast(AggregateFunction, node.name), node.expressions
-        if self._rows.inputs[0].relation.kind == "TABLE" and name not in ("COUNT", "SUM", "AVG"):
-            message = f"{name} over a table is not supported: the aggregate cannot retract an updated row's old value."
-            raise refusal(node, message, "To aggregate a table, use COUNT, SUM or AVG.")
-        if name.endswith("_BY_OFFSET") and arguments[1:] == [exp.true()]:  # "ignore nulls", which is the default
-            arguments = arguments[:1]
-        if name == "COUNT" and (not arguments or isinstance(arguments[0], exp.Star)):
-            call = AggregateCall(name, None, "BIGINT")
-        elif len(arguments) != 1:
-            message = f"The aggregate function {name} is not supported with {len(arguments)} arguments."
-            raise refusal(node, message, "Give one argument.")
-        else:
-            argument = compile_expression(arguments[0], self._rows)
-            call = AggregateCall(name, argument, _aggregate_type(node, argument.type))
-        key = (name, "" if call.argument is None else call.argument.sql)
+        is_over_table = self._rows.inputs[0].relation.kind == "TABLE"
+        call = call_aggregate(node, lambda value: compile_expression(value, self._rows), is_over_table=is_over_table)
+        if call.function in ("SUM", "AVG") and self.rules.keeps(FormerRule.NULL_SUM):
+            call = call._replace(is_null_without_values=True)
+        key = call._replace(argument=call.argument and call.argument._replace(tree=None))
         if key not in self._slots:
             self._slots[key] = _slot(f"a{len(self.aggregates)}", call.type)
             self.aggregates.append(call)
@@ -161,20 +151,3 @@ class GroupScope:
 
 def _slot(name: str, type_: str) -> SqlExpression:
     return SqlExpression(name, type_, exp.Column(this=exp.Identifier(this=name, quoted=False)))
-
-
-def _aggregate_type(node: exp.Expression, argument_type: str) -> str:
-    name = node.name
-    fits = types.NULL_TYPE not in types.inner_types(argument_type)
-    if name in ("SUM", "AVG"):
-        fits = types.is_number(argument_type)
-    elif name in ("MIN", "MAX"):
-        fits = fits and not types.is_nested(argument_type)
-    if not fits:
-        message = f"The function {name} does not take an argument of type {types.ksql_type_name(argument_type)}."
-        raise refusal(node, message, f"Use CAST to convert the argument of {name} to a supported type.")
-    if name == "SUM" and types.family(argument_type) == "DECIMAL":
-        return types.decimal_type(types.MAX_PRECISION, types.decimal_digits(argument_type)[1])
-    if name == "SUM" and argument_type == "INTEGER":
-        return "BIGINT"
-    return {"COUNT": "BIGINT", "AVG": "DOUBLE"}.get(name, argument_type)
