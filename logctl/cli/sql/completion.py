@@ -10,8 +10,8 @@ from typing import Final, NamedTuple, Protocol
 from logctl.services.sql.model.ksql.script import Lexeme, is_adhoc, lexemes
 
 _STARTS: Final = (
-    "SELECT", "WITH", "FROM", "SUMMARIZE", "CREATE", "INSERT", "SHOW", "DESCRIBE", "DROP", "TERMINATE", "PAUSE",
-    "RESUME", "SET",
+    "SELECT", "WITH", "FROM", "SUMMARIZE", "CREATE", "INSERT", "SHOW", "DESCRIBE", "PRINT", "DROP", "TERMINATE",
+    "PAUSE", "RESUME", "SET",
 )  # fmt: skip
 KEYWORDS: Final = (
     *_STARTS, "WHERE", "GROUP", "ORDER", "BY", "HAVING", "QUALIFY", "LIMIT", "DISTINCT", "AS", "AND", "OR", "NOT",

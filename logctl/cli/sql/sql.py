@@ -46,7 +46,8 @@ _Strict = Annotated[
     bool,
     typer.Option(
         "--strict",
-        help="Fail the query at a record that cannot be decoded. Default: the query continues.",
+        help="Fail the query at a record that cannot be decoded or a calculation that fails, and if a stream or table "
+        "may be out of date because its query is behind or does not run. Default: the query continues, with a notice.",
     ),
 ]
 _FromBeginning = Annotated[

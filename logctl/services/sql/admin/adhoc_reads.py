@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from contextlib import closing
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -33,6 +33,8 @@ from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.special_timestamps import LATEST
 
 TopicSpans = Mapping[TopicPartition, Range]
+KeyIdentities = Callable[[RecordChunk], BinaryColumn]
+"""Gives equal bytes for equal keys, also if the keys are written differently."""
 
 _FIRST_FETCH_BYTES: Final = 64 << 10
 """Raised with each poll, so that an ad-hoc query with LIMIT fetches little."""
@@ -61,7 +63,7 @@ class RecordParts(NamedTuple):
 
 
 class MaskedChunk(NamedTuple):
-    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and hides their content.
+    """`key_ids`: a stand-in for each key that is equal where the keys are. With masks, it hides their content.
     `schemas`: of the values that masks have turned into JSON."""
 
     chunk: RecordChunk
@@ -220,9 +222,9 @@ class AdhocReads:
         self.notices[f"{gone.message}; the result lacks those records"] = None
 
     def chunks(
-        self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, with_key_ids: bool = False
+        self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, identify: KeyIdentities | None = None
     ) -> Iterator[MaskedChunk]:
-        """A sample does not count as progress."""
+        """A sample does not count as progress. `identify` gives `key_ids`, and sees the records before the masks."""
         with closing(self._stored_chunks(spans, parts, is_sample=is_sample)) as chunks:
             for stored in chunks:
                 chunk = self._with_header_ids(stored, parts)
@@ -231,11 +233,12 @@ class AdhocReads:
                         chunk = self._files.with_ids(chunk, part) if part in parts.file_parts else chunk
                         chunk = self._disambiguated(next(iter(spans))[0], stored, chunk, part, parts, is_sample)
                 self.notices |= self._files.notices
+                key_ids = None if identify is None else identify(chunk)
                 if self._masked is None:
-                    yield MaskedChunk(chunk, None)
+                    yield MaskedChunk(chunk, key_ids)
                 else:
                     masked, schemas = self._masked.mask(chunk)
-                    yield MaskedChunk(masked, self._key_ids(chunk.keys) if with_key_ids else None, schemas)
+                    yield MaskedChunk(masked, None if key_ids is None else self._hidden(key_ids), schemas)
 
     def _disambiguated(
         self, topic: str, stored: RecordChunk, chunk: RecordChunk, part: str, parts: RecordParts, is_sample: bool
@@ -287,7 +290,7 @@ class AdhocReads:
                     reader.fetch_bytes = min(_FETCH_BYTES, 16 * reader.fetch_bytes)
                 yield from (chunk for _, chunk in polled)
 
-    def _key_ids(self, keys: BinaryColumn) -> BinaryColumn:
+    def _hidden(self, keys: BinaryColumn) -> BinaryColumn:
         return BinaryColumn.from_list(
             [key and hashlib.blake2s(key, key=self._secret, digest_size=16).digest() for key in keys.to_list()]
         )

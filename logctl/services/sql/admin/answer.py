@@ -7,13 +7,19 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
+from logctl.common.errors import OperationFailed
 from logctl.services.sql.model.continuous.plan import SqlColumn
 
 SqlRow = tuple[Any, ...]
 
 
+class OutdatedRelation(OperationFailed):
+    """A strict query reads a stream or table that may lack results."""
+
+
 class SqlOptions(NamedTuple):
-    """`strict`: an unreadable record is an error. `masks`: masking rules beside the context's, which always hold.
+    """`strict`: an unreadable record, a failed calculation or an outdated stream or table is an error.
+    `masks`: masking rules beside the context's, which always hold.
     `memory_bytes`: DuckDB's limit. `parquet_file`: the rows of an ad-hoc query go there, and the answer has none.
     `allowed_files`: the files that an ad-hoc query may read. `from_beginning`: SET 'auto.offset.reset'; None if it was
     not set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cached_property
 
 import duckdb
+import numpy as np
 
 from logctl.admin.records.masks import MASK
+from logctl.admin.wording import counted
 from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
 from logctl.services.sql.admin.masking import MASKED_WHOLE_REASON
 from logctl.services.sql.admin.pull import chunks_with_keys, wanted_keys
@@ -19,6 +22,7 @@ from logctl.services.sql.admin.topic_source import (
     unreadable_notice,
 )
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
+from logctl.services.sql.model.adhoc.split_keys import SplitKeys
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed
 from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.topic_rows import RecordCount
@@ -26,6 +30,7 @@ from logctl.services.sql.model.arrow import ChunkTable, query_arrays
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.decoding import RowDecoder
+from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 _PSEUDO_COLUMNS = ("ROWTIME", "ROWPARTITION", "ROWOFFSET")
 """Not part of `*`, unless the query names them."""
@@ -55,12 +60,16 @@ class DeclaredSource:
         named = {name.upper() for name in syntax.names}
         self._columns = [column.name for column in relation.key_columns]
         self._columns += ["WINDOWSTART", "WINDOWEND"] if relation.window_size_ms is not None else []
+        self._key_names = ", ".join(map(quote_name, self._columns))
+        self._identity = "_key" if reads.has_masks or not relation.key_columns else self._key_names
+        """What identifies a table's row. With masks, `_key` stands in for the key columns."""
         self._columns += [column.name for column in relation.value_columns]
         self._columns += [name for name in _PSEUDO_COLUMNS if name in named]
         self._spans: TopicSpans = {}
         self._keys: set[bytes] | None = None
         self._unreadable = RecordCount()
         self._hidden = RecordCount()
+        self._split_keys = SplitKeys()
 
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
         self._spans = self._reads.spans(self._topic, ReadBounds())
@@ -75,8 +84,8 @@ class DeclaredSource:
         if self._relation.kind == "TABLE":
             rows = (
                 f"(FROM (FROM {rows} WHERE _key IS NOT NULL "
-                "QUALIFY rank() OVER (PARTITION BY _key, ROWPARTITION ORDER BY ROWOFFSET DESC) = 1) "
-                "QUALIFY rank() OVER (PARTITION BY _key ORDER BY ROWTIME DESC, ROWPARTITION DESC) = 1)"
+                f"QUALIFY rank() OVER (PARTITION BY {self._identity}, ROWPARTITION ORDER BY ROWOFFSET DESC) = 1) "
+                f"QUALIFY rank() OVER (PARTITION BY {self._identity} ORDER BY ROWTIME DESC, ROWPARTITION DESC) = 1)"
             )
         select = f"SELECT {', '.join(map(quote_name, self._columns))} FROM {rows} WHERE NOT _is_tombstone"
         return SourcePlan(TableFeed(schema, self._scan), select, offset_count(self._spans))
@@ -86,7 +95,13 @@ class DeclaredSource:
 
     def notices(self) -> list[str]:
         hidden = unreadable_notice(self._topic, self._hidden, "value columns are shown as NULL")
-        return unreadable_notice(self._topic, self._unreadable, "left out") + hidden
+        notices = unreadable_notice(self._topic, self._unreadable, "left out") + hidden
+        if split := self._split_keys.count():
+            notices.append(
+                f"table {self._relation.name} has {counted(split, 'key')} in several partitions: "
+                "the row with the latest ROWTIME is shown, which may not be the last that was written"
+            )
+        return notices
 
     def column_list(self) -> str:
         columns = columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
@@ -96,7 +111,8 @@ class DeclaredSource:
     def _chunks(self) -> Iterator[MaskedChunk]:
         reads = self._reads
         if self._keys is None:
-            return reads.chunks(self._spans, RecordParts(with_ids=False), with_key_ids=self._relation.kind == "TABLE")
+            identify = self._key_identities if reads.has_masks and self._relation.kind == "TABLE" else None
+            return reads.chunks(self._spans, RecordParts(with_ids=False), identify=identify)
         chunks = chunks_with_keys(
             self._relation,
             self._keys,
@@ -106,9 +122,35 @@ class DeclaredSource:
         )
         return (MaskedChunk(chunk, None) for chunk in chunks)
 
+    @cached_property
+    def _key_decoder(self) -> RowDecoder:
+        relation = self._relation
+        only_key = relation._replace(
+            columns=relation.key_columns, header_columns=(), value_format="NONE", timestamp_column=None
+        )
+        return RowDecoder(only_key, self._reads.schemas if relation.key_format in _REGISTRY_FORMATS else None)
+
+    def _key_identities(self, chunk: RecordChunk) -> BinaryColumn:
+        """Return the key columns of each record as text, or its key if that cannot be decoded."""
+        if not self._relation.key_columns:
+            return chunk.keys
+        self._key_decoder.decode(self._database, [chunk], "decoded_keys")
+        select = f"SELECT ROWPARTITION, ROWOFFSET, encode(to_json(row({self._key_names}))) FROM decoded_keys"
+        texts = {(partition, offset): text for partition, offset, text in self._database.execute(select).fetchall()}
+        records = zip(chunk.partitions.tolist(), chunk.offsets.tolist(), chunk.keys.to_list(), strict=True)
+        return BinaryColumn.from_list(
+            [key and texts.get((partition, offset), key) for partition, offset, key in records]
+        )
+
+    def _note_partitions(self, select: str) -> None:
+        places = f"SELECT hash({self._identity}) AS hash, ROWPARTITION AS number FROM ({select}) WHERE _key IS NOT NULL"
+        columns = self._database.execute(places).fetchnumpy()
+        self._split_keys.add_hashes(np.asarray(columns["hash"]), np.asarray(columns["number"]))
+
     def _scan(self) -> ArrayScan:
         unreadable = self._unreadable = RecordCount()
         hidden = self._hidden = RecordCount()
+        self._split_keys = SplitKeys()
         for chunk, key_ids, _ in self._chunks():
             unreadable.add(*self._decoder.decode(self._database, [chunk], _DECODED))
             for row in rows_masked_whole(self._reads, chunk):
@@ -122,4 +164,6 @@ class DeclaredSource:
                     f"SELECT d.* REPLACE (k._key AS _key) FROM {_DECODED} d "
                     "JOIN key_ids k ON k._partition = d.ROWPARTITION AND k._offset = d.ROWOFFSET"
                 )
+            if self._relation.kind == "TABLE" and len(self._spans) > 1:
+                self._note_partitions(select)
             yield from query_arrays(self._database, select)[1]

@@ -15,7 +15,7 @@ from typing import Final
 
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import END
+from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
@@ -41,19 +41,23 @@ def read_definitions(cluster: Cluster, deadline: Deadline) -> SqlDefinitions:
     return definitions
 
 
-def read_statuses(cluster: Cluster, deadline: Deadline) -> dict[str, QueryStatus]:
-    """The last status of each query, by id. Raises as `read_definitions`."""
-    values = {record.key: record.value for record in _committed_records(cluster, STATUS_TOPIC, deadline)}
+def read_statuses(cluster: Cluster, deadline: Deadline, since_ms: int | None = None) -> dict[str, QueryStatus]:
+    """The last status of each query, by id. `since_ms`: read only the reports from this time on. Raises as
+    `read_definitions`."""
+    start = BEGINNING if since_ms is None else Position(PositionKind.TIME, since_ms)
+    values = {record.key: record.value for record in _committed_records(cluster, STATUS_TOPIC, deadline, start)}
     return {status.id: status for value in values.values() if (status := parse_status(value))}
 
 
-def _committed_records(cluster: Cluster, topic: str, deadline: Deadline) -> Iterator[Record]:
+def _committed_records(
+    cluster: Cluster, topic: str, deadline: Deadline, start: Position = BEGINNING
+) -> Iterator[Record]:
     [found] = cluster.refresh(deadline, (topic,)).topics
     if found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         return
     if found.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
         raise refusal(f"topic {topic}", found.error_code, hint=f"ask for the permission Read on topic {topic}")
-    consumer = Consumer(cluster, [topic], ConsumeOptions(stop=END, committed=True, timeout_s=deadline.left_s))
+    consumer = Consumer(cluster, [topic], ConsumeOptions(start, END, committed=True, timeout_s=deadline.left_s))
 
     def check_time() -> None:
         if deadline.expired:

@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression, Template, shown
-from logctl.common.errors import Cancelled, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.model.ksql.script import is_adhoc, lexemes, split_statements
 
 if TYPE_CHECKING:
@@ -91,13 +91,16 @@ def _literal(value: Any) -> str:
 
 def query_rows(session: Session, text: str) -> list[dict[str, Any]]:
     """The whole result, with the context's masks. An unreadable record is a failure: no condition is judged on a part
-    of the records."""
-    from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
+    of the records. An outdated table raises DeadlineExceeded, after which `until` tries again."""
+    from logctl.services.sql.admin.answer import OutdatedRelation, SqlAnswer, SqlOptions
     from logctl.services.sql.admin.result_values import row_document, unique_names
     from logctl.services.sql.admin.statements import prepare
 
     rows: list[tuple[Any, ...]] = []
-    answer = prepare(session, text, SqlOptions(strict=True, cancelled=session.deadline.cancellation))
+    try:
+        answer = prepare(session, text, SqlOptions(strict=True, cancelled=session.deadline.cancellation))
+    except OutdatedRelation as error:
+        raise DeadlineExceeded(error.message, error.hint) from None
     assert isinstance(answer, SqlAnswer), "the reader admits only ad-hoc queries"
     with answer:
         for batch in answer.batches():
@@ -109,6 +112,8 @@ def query_rows(session: Session, text: str) -> list[dict[str, Any]]:
                 )
     if session.deadline.cancelled:
         raise Cancelled("the playbook run was cancelled during a SQL query")
+    for notice in answer.notices:
+        session.front_end.warn(notice)
     names = unique_names([column.name for column in answer.columns])
     types = [column.type for column in answer.columns]
     return [_for_expressions(row_document(names, types, row, Decimal)) for row in rows]

@@ -18,7 +18,7 @@ from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules
-from logctl.services.sql.model.status import QueryStatus, skip_advice
+from logctl.services.sql.model.status import STALE_AFTER_MS, QueryStatus, skip_advice
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -49,7 +49,10 @@ def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> di
     conditions: dict[str, QueryCondition] = {}
     if of_service := [query for query in queries if query.engine == "logctl"]:
         try:
-            statuses, now_ms = read_statuses(cluster, deadline), int(time.time() * 1000)
+            now_ms = int(time.time() * 1000)
+            statuses = read_statuses(cluster, deadline, now_ms - STALE_AFTER_MS)  # heartbeats pile up until compaction
+            if any(query.id not in statuses for query in of_service):
+                statuses = read_statuses(cluster, deadline)
             conditions |= {query.id: service_condition(query, statuses.get(query.id), now_ms) for query in of_service}
         except AccessDenied as error:
             conditions |= {query.id: _unknown(error) for query in of_service}

@@ -105,6 +105,9 @@ def describe(session: Session, statement: DescribeStatement, options: SqlOptions
 
         columns = columns_of(session, statement.written_name, options)
         notice = f"{statement.written_name} is a topic, not a stream or table; SELECT can still read its columns"
+        if denied is not None:
+            notice = f"{statement.written_name} is described as a topic: streams and tables could not be looked up"
+            notice += f" ({denied.with_hint()})"
         return _answer(_texts("name", "type", "role"), ((name, kind, None) for name, kind, _ in columns), [notice])
     try:
         relation = find_relation(definitions, statement.name)

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import cache
 from typing import TYPE_CHECKING
 
-from logctl.common.errors import AccessDenied, UsageError
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
-from logctl.services.sql.admin.definition_rules import find_relation, refuse_unreadable
+from logctl.services.sql.admin.declared_names import DeclaredNames
+from logctl.services.sql.admin.definition_rules import find_relation
 from logctl.services.sql.admin.definition_store import read_definitions
-from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import RELATION_PREFIX, SqlDefinitions
 from logctl.services.sql.model.ksql.script import is_adhoc, split_statements
 from logctl.services.sql.model.packages import require_sql_packages
 
@@ -35,6 +32,10 @@ def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Ope
         raise UsageError("only the rows of a SELECT without EMIT can be written to Parquet", "leave out --parquet")
     if isinstance(statement, ksql.PushQuery):
         return _push(session, statement, options)
+    if isinstance(statement, ksql.PrintStatement):
+        from logctl.services.sql.admin.print_topic import print_topic
+
+        return print_topic(session, statement, options)
     from logctl.services.sql.admin.show import describe, show
 
     if isinstance(statement, ksql.ShowStatement):
@@ -45,15 +46,25 @@ def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Ope
 
 
 def _ask(session: Session, text: str, options: SqlOptions) -> SqlAnswer:
+    names = DeclaredNames(session, options)
+    try:
+        answer = _adhoc_answer(session, text, options, names)
+    except (UsageError, OperationFailed, AccessDenied) as error:
+        error.hint = "; ".join(filter(None, (error.hint, *names.notices)))
+        raise
+    answer.notices[:0] = names.notices
+    return answer
+
+
+def _adhoc_answer(session: Session, text: str, options: SqlOptions, names: DeclaredNames) -> SqlAnswer:
     if options.engine == "flink":
         from logctl.services.sql.admin.flink_answers import adhoc_answer
 
-        return adhoc_answer(session, text, options, declared_relations(session))
+        return adhoc_answer(session, text, options, names.find_input)
     from logctl.services.sql.admin.adhoc_query import ask
     from logctl.services.sql.admin.pull import in_duckdb_spelling
 
-    declared = declared_relations(session)
-    return ask(session, in_duckdb_spelling(text, declared), options, declared)
+    return ask(session, in_duckdb_spelling(text, names.find), options, names.find_input)
 
 
 def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAnswer:
@@ -90,24 +101,3 @@ def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unres
         return PauseQueries(chosen, is_paused=statement.action == "PAUSE")
     hint = "run SET in `logctl sql`, before the statements that it should apply to"
     raise UsageError("SET applies only to later statements, and no statement follows", hint)
-
-
-def declared_relations(session: Session) -> Callable[[str], SqlRelation | None]:
-    """Finds a stream or table by a name in an ad-hoc query. The definitions are read once, when the first name is asked
-    for. A user who may not read them sees only topics."""
-
-    @cache
-    def definitions() -> SqlDefinitions:
-        try:
-            return read_definitions(session.cluster, session.deadline)
-        except AccessDenied:
-            return SqlDefinitions()
-
-    def declared(name: str) -> SqlRelation | None:
-        for spelling in (name, name.upper()):
-            refuse_unreadable(definitions(), RELATION_PREFIX + spelling)
-            if spelling in definitions().relations:
-                return definitions().relations[spelling]
-        return None
-
-    return declared

@@ -202,7 +202,8 @@ class TopicSource:
         split_keys = self._split_keys = SplitKeys()
         lost_times = self._lost_times = RecordCount()
         counts_hidden = parts.values and not self._reads.masks_all_values
-        chunks = self._in_time(self._reads.chunks(self._spans, parts, with_key_ids=is_latest))
+        identify = (lambda chunk: self._rows.decoded_keys(chunk.keys)) if is_latest else None
+        chunks = self._in_time(self._reads.chunks(self._spans, parts, identify=identify))
         for chunk, key_ids, schemas in chunks:
             converted = self._rows.convert(chunk, key_ids, schemas)
             if self._rows.layout != layout:

@@ -146,3 +146,22 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
         operator.run(*command, "-y")
         grant(operator, AUTHOR, "all", "--topic", command[-1])
     assert commands() == []
+
+
+def test_a_reader_without_the_definitions_is_told_that_a_name_is_a_topic(operator) -> None:
+    grant(operator, SERVICE_PRINCIPAL, "read", "--topic", DEFINITIONS_TOPIC)
+    [notice] = operator.sql("SELECT count(*) FROM orders", "--strict", "-o", "json").json["notices"]
+    assert "orders is read as a topic" in notice
+    assert DEFINITIONS_TOPIC in notice
+    assert DEFINITIONS_TOPIC in operator.sql("SELECT amount FROM orders", code=2).err
+    assert DEFINITIONS_TOPIC in operator.sql("DESCRIBE orders").err
+    assert operator.sql("SELECT count(*) FROM topic(orders)", "-o", "json").json["notices"] == []
+
+
+def test_a_writer_whose_state_and_lag_are_hidden_is_called_unknown(operator) -> None:
+    operator.apply(TOTALS)
+    operator.report("TOTALS", "running")
+    grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "_logctl_sql_status")
+    grant(operator, SERVICE_PRINCIPAL, "read", "--group", operator.query("TOTALS").group_id)
+    assert "unknown lag" in operator.sql("SELECT * FROM totals").err
+    assert "unknown state" in operator.sql("SELECT * FROM totals", "--strict", code=1).err

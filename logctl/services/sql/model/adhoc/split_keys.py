@@ -15,7 +15,10 @@ class SplitKeys:
         self._hashes: dict[int, list[NDArray[np.uint64]]] = {}
 
     def add(self, keys: BinaryColumn, partitions: NDArray[np.int32]) -> None:
-        hashes, numbers = _hashes(keys)[keys.is_present], partitions[keys.is_present]
+        self.add_hashes(_hashes(keys)[keys.is_present], partitions[keys.is_present])
+
+    def add_hashes(self, hashes: NDArray[np.uint64], numbers: NDArray[np.int32]) -> None:
+        """`numbers`: the partition of each key."""
         for number in np.unique(numbers).tolist():
             runs = self._hashes.setdefault(number, [])
             runs.append(hashes[numbers == number])

@@ -136,7 +136,7 @@ class TopicRows:
         *,
         checks_names: bool = False,
     ) -> ConvertedChunk:
-        """`key_ids` stand in for keys that are masked. `checks_names`: look for new fields in every record."""
+        """`key_ids` are the keys that `latest` compares. `checks_names`: look for new fields in every record."""
         layout = self.layout
         documents, unreadable = chunk.values, dict[int, str]()
         if self.reads_fields or "_value" in layout.record_columns:
@@ -144,7 +144,7 @@ class TopicRows:
             chunk = chunk._replace(values=_or_stored(documents, chunk.values, unreadable))
         extra: dict[str, Any] = {"document": documents, "is_long": np.zeros(chunk.rows, np.int8)}
         if "_key" in layout.record_columns:
-            extra["shown_key"] = self._keys(chunk.keys)
+            extra["shown_key"] = self.decoded_keys(chunk.keys)
         if key_ids is not None:
             chunk = chunk._replace(keys=key_ids)
         has_repeated = False
@@ -249,7 +249,7 @@ class TopicRows:
                 self._schema_ids.add(schema_id)
         return documents, dict(errors)
 
-    def _keys(self, keys: BinaryColumn) -> BinaryColumn:
+    def decoded_keys(self, keys: BinaryColumn) -> BinaryColumn:
         """A number as a key begins with a zero byte too, so keys are decoded only if their subject exists."""
         if not (_first_bytes(keys) == 0).any() or (schemas := self._schemas()) is None:
             return keys

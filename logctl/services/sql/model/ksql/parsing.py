@@ -21,6 +21,7 @@ from logctl.services.sql.model.ksql.statements import (
     DropStatement,
     InsertSelect,
     InsertValues,
+    PrintStatement,
     PushQuery,
     QueryControl,
     SelectClauses,
@@ -31,7 +32,9 @@ from logctl.services.sql.model.ksql.statements import (
 )
 
 MAX_STATEMENT_CHARACTERS: Final = 250_000
-_STATEMENTS: Final = "SELECT, CREATE, INSERT, SHOW, LIST, DESCRIBE, DROP, TERMINATE, PAUSE, RESUME, SET and UNSET"
+_STATEMENTS: Final = (
+    "SELECT, CREATE, INSERT, SHOW, LIST, DESCRIBE, PRINT, DROP, TERMINATE, PAUSE, RESUME, SET and UNSET"
+)
 _CONNECTORS: Final = "Manage connectors with `logctl connector`."
 _REDEFINE: Final = "To change a stream or table, drop it, then create it again."
 _FUNCTIONS: Final = "docs/reference/ksql.md lists the supported SQL functions."
@@ -59,7 +62,6 @@ _UNSUPPORTED: Final = {
     "SHOW PROPERTIES": "The only property that SET accepts is 'auto.offset.reset'.",
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
-    "PRINT": "To print a topic's records, use `logctl record consume TOPIC`, or SELECT * FROM the topic.",
     "EXPLAIN": "`logctl sql query describe` shows the details of a running query.",
     "ALTER": _REDEFINE,
     "DEFINE": _VARIABLES,
@@ -103,6 +105,7 @@ class _StatementParser(SelectParser):
             "CREATE": self._create,
             "INSERT": self._insert,
             "DESCRIBE": self._describe,
+            "PRINT": self._print,
             "DROP": self._drop,
         }
         if self.word() not in readers:
@@ -199,6 +202,23 @@ class _StatementParser(SelectParser):
         is_extended = bool(self._next) and self.take("EXTENDED")
         name, written_name = self._dotted_name("the name of a stream, table or topic")
         return DescribeStatement(name, written_name, is_extended or self.take("EXTENDED"))
+
+    def _print(self) -> SqlStatement:
+        self.expect("PRINT")
+        _, topic = self._dotted_name("the name of a topic")
+        if from_beginning := self.take("FROM"):
+            self.expect("BEGINNING")
+        position = self.position
+        interval = self.expect_integer("a number of records") if self.take_any("INTERVAL", "SAMPLE") else 1
+        if interval == 0:
+            raise refusal(
+                position, "The INTERVAL of PRINT must be at least 1.", "INTERVAL 10 prints every tenth record."
+            )
+        limit = self.expect_integer("a number of records") if self.take("LIMIT") else None
+        if not self.is_at_end:
+            hint = "Write PRINT topic [FROM BEGINNING] [INTERVAL count] [LIMIT count], in this order."
+            self.fail_expecting("the end of the statement", hint)
+        return PrintStatement(topic, from_beginning, interval, limit)
 
     def _drop(self) -> SqlStatement:
         self.expect("DROP")

@@ -164,6 +164,16 @@ class DescribeStatement:
 
 
 @dataclass(frozen=True)
+class PrintStatement:
+    """`interval`: of so many records, the first is printed. `limit`: counts the printed records."""
+
+    topic: str
+    from_beginning: bool = False
+    interval: int = 1
+    limit: int | None = None
+
+
+@dataclass(frozen=True)
 class DropStatement:
     kind: RelationKind
     name: str
@@ -194,6 +204,7 @@ SqlStatement = (
     | AdhocStatement
     | ShowStatement
     | DescribeStatement
+    | PrintStatement
     | DropStatement
     | QueryControl
     | SetOffsetReset

@@ -1,0 +1,70 @@
+"""Finds the streams and tables that an ad-hoc query names, and notes what its answer may lack. No heavy imports."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from logctl.common.errors import AccessDenied
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.definition_rules import refuse_unreadable
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, SqlDefinitions
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.services.sql.admin.writer_checks import WriterChecks
+
+
+class DeclaredNames:
+    """The definitions are read once, when the first name is asked for. A user who may not read them sees only topics.
+    `notices`: an ordered set."""
+
+    def __init__(self, session: Session, options: SqlOptions) -> None:
+        self.notices: dict[str, None] = {}
+        self._session = session
+        self._options = options
+        self._is_denied = False
+
+    @cached_property
+    def _definitions(self) -> SqlDefinitions:
+        try:
+            return read_definitions(self._session.cluster, self._session.deadline)
+        except AccessDenied:
+            self._is_denied = True
+            return SqlDefinitions()
+
+    @cached_property
+    def _writers(self) -> WriterChecks:
+        from logctl.services.sql.admin.writer_checks import WriterChecks
+
+        return WriterChecks(self._session, self._options)
+
+    def find(self, name: str) -> SqlRelation | None:
+        """Raises OperationFailed if the name's definition cannot be read."""
+        for spelling in (name, name.upper()):
+            refuse_unreadable(self._definitions, RELATION_PREFIX + spelling)
+            if spelling in self._definitions.relations:
+                return self._definitions.relations[spelling]
+        return None
+
+    def find_input(self, name: str) -> SqlRelation | None:
+        """Find a name in FROM, and wait briefly for its writers. Raises as `find` and `WriterChecks.notices`."""
+        relation = self.find(name)
+        if self._is_denied:
+            self.notices[
+                f"{name} is read as a topic: streams and tables could not be looked up without the permission Read on "
+                f"topic {DEFINITIONS_TOPIC}; write topic(NAME) to read a topic without this notice"
+            ] = None
+        if relation is None:
+            return None
+        for query_id, reason in self._definitions.unreadable_queries.items():
+            unknown = f"it is unknown whether query {query_id} writes to {relation.name} and is up to date"
+            self.notices[f"{unknown}, because its definition cannot be read: {reason}"] = None
+        if any(query.sink.topic == relation.topic for query in self._definitions.queries.values()):
+            from logctl.services.sql.admin.writer_checks import upstream_queries
+
+            queries = upstream_queries(self._definitions, relation.topic)
+            self.notices |= dict.fromkeys(self._writers.notices(relation, queries))
+        return relation

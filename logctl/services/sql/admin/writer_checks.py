@@ -1,0 +1,107 @@
+"""Whether a stream or table has the results of all records that its writers' inputs held when a pull query began.
+
+A running query is nearly always a little behind, so it gets a moment to reach the end offsets of that time. In a chain,
+each query's end offsets are taken after its own writers have reached theirs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.wording import counted
+from logctl.client.deadline import Backoff, Deadline
+from logctl.common.errors import Cancelled, LogctlError
+from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
+from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
+from logctl.services.sql.admin.query_reads import QueryCondition, query_conditions
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+CATCH_UP_S: Final = 3.0
+"""For all writers of one statement together."""
+_ADVANCING: Final = ("running", "starting")
+
+
+def upstream_queries(definitions: SqlDefinitions, topic: str) -> list[QueryDefinition]:
+    """Return the queries whose results reach the topic, each after its own writers."""
+    writers: dict[str, list[QueryDefinition]] = {}
+    for query in definitions.queries.values():
+        writers.setdefault(query.sink.topic, []).append(query)
+    ordered: list[QueryDefinition] = []
+
+    def visit(written: str) -> None:
+        for query in writers.pop(written, ()):
+            for input_topic in query.input_topics:
+                visit(input_topic)
+            ordered.append(query)
+
+    visit(topic)
+    return ordered
+
+
+class WriterChecks:
+    """The checks of one statement. Each query is examined once."""
+
+    def __init__(self, session: Session, options: SqlOptions) -> None:
+        self._session = session
+        self._options = options
+        self._patience: Deadline | None = None
+        self._problems: dict[str, str | None] = {}
+
+    def notices(self, relation: SqlRelation, queries: Sequence[QueryDefinition]) -> list[str]:
+        """Return a notice for each of the upstream queries that holds results back. Call this before the relation's end
+        offsets are fixed. Raises OutdatedRelation for a strict query, and Cancelled."""
+        unexamined = [query for query in queries if query.id not in self._problems]
+        conditions = query_conditions(self._session.renewed(), unexamined)
+        self._problems |= {query.id: self._problem(query, conditions[query.id]) for query in unexamined}
+        notices = []
+        for query in queries:
+            if problem := self._problems[query.id]:
+                role = "its query" if query.sink.topic == relation.topic else "the upstream query"
+                notice = f"{relation.kind.lower()} {relation.name} may be out of date: {role} {query.id} {problem}"
+                advice = f"see `logctl sql query describe {query.id}`"
+                if self._options.strict:
+                    raise OutdatedRelation(notice, advice)
+                notices.append(f"{notice}; {advice}")
+        return notices
+
+    def _problem(self, query: QueryDefinition, condition: QueryCondition) -> str | None:
+        """Return the end of a sentence about the query, or None if the query is up to date."""
+        may_advance = condition.state in (*_ADVANCING, "unknown") and not query.is_paused
+        try:
+            lag = self._lag(query, waits=may_advance)
+            figure = "an unknown lag" if lag is None else f"a lag of {counted(lag, 'record')}"
+        except Cancelled:
+            raise
+        except LogctlError as error:
+            lag, figure = None, f"an unknown lag ({error.message})"
+        if lag == 0 and may_advance:
+            return None
+        state = "paused" if query.is_paused and condition.state == "unknown" else condition.state
+        words = {"failed": "has failed", "unknown": "is in an unknown state"}.get(state, f"is {state}")
+        words = "is behind" if state == "running" and lag else words
+        return f"{words}{f' ({condition.problem})' if condition.problem else ''}, with {figure}"
+
+    def _lag(self, query: QueryDefinition, *, waits: bool) -> int | None:
+        """Return how many of the records that the inputs hold now are still unread after the wait."""
+        self._patience = patience = self._patience or Deadline(CATCH_UP_S, whole=self._session.deadline)
+        backoff, ends = Backoff(), dict[tuple[str, int], int]()
+        while (positions := self._positions(query)) is not None:
+            ends = ends or {(position.topic, position.partition): position.end for position in positions}
+            lag = sum(
+                min(position.lag, max(0, ends.get((position.topic, position.partition), 0) - position.offset))
+                for position in positions
+            )
+            if not (lag and waits) or patience.expired:
+                return lag
+            if self._options.cancelled and self._options.cancelled.is_set():
+                raise Cancelled("the query was cancelled")
+            backoff.pause(patience)
+        return None
+
+    def _positions(self, query: QueryDefinition) -> list[QueryPosition] | None:
+        return query_positions(self._session.cluster, [query], self._session.renewed().deadline).get(query.id)

@@ -1,0 +1,152 @@
+"""What the answer to a pull query says about its writers, which keys are one row, and PRINT. No SQL service runs."""
+
+from __future__ import annotations
+
+import json
+import struct
+from collections.abc import Iterator
+
+import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
+from support.clients.sql_statements import SqlOperator, order
+from support.clusters.registry import running_registry
+
+from logctl.common.errors import DeadlineExceeded
+from logctl.embedded import Node
+from logctl.services.sql.admin import writer_checks
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.playbook_check import query_rows
+from logctl.services.sql.admin.statements import prepare
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Node]:
+    with Node() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def operator(node, tmp_path_factory) -> SqlOperator:
+    return SqlOperator(node.bootstrap_servers, tmp_path_factory.mktemp("home"))
+
+
+def produce(node: Node, topic: str, *records: tuple) -> None:
+    """Each record is a key, a value and a partition."""
+    producer = Producer({"bootstrap.servers": node.bootstrap_servers})
+    for key, value, partition in records:
+        producer.produce(topic, value, key, partition)
+    assert producer.flush(60) == 0
+
+
+def answer_to(operator: SqlOperator, text: str, **options) -> tuple[list[tuple], list[str]]:
+    with operator.session() as session, prepare(session, text, SqlOptions(**options)) as answer:
+        return [row for batch in answer.batches() for row in batch], answer.notices
+
+
+def commit(operator: SqlOperator, sink: str, offset: int) -> None:
+    query = operator.query(sink)
+    consumer = Consumer({"bootstrap.servers": operator.address, "group.id": query.group_id})
+    consumer.commit(offsets=[TopicPartition(query.input_topics[0], 0, offset)], asynchronous=False)
+    consumer.close()
+
+
+def test_an_answer_names_each_writer_that_holds_results_back(node, operator, monkeypatch):
+    node.create_topic("sales", partitions=1)
+    operator.apply(
+        "CREATE STREAM sales (customer STRING, amount INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON')",
+        "CREATE STREAM kept AS SELECT * FROM sales",
+        "CREATE TABLE sums AS SELECT customer, SUM(amount) AS total FROM kept GROUP BY customer",
+    )
+    upstream, writer = operator.query("KEPT").id, operator.query("SUMS").id
+    operator.produce("sales", order("a", 1), order("b", 2))
+    operator.report("SUMS", "running")
+    [notice] = operator.sql("SELECT * FROM sums", "-o", "json").json["notices"]
+    assert all(part in notice for part in ("table SUMS", f"upstream query {upstream}", "unassigned", "2 records"))
+    assert answer_to(operator, "SELECT * FROM sales")[1] == []
+
+    with monkeypatch.context() as patched:
+        patched.setattr(writer_checks, "CATCH_UP_S", 0.0)
+        operator.report("KEPT", "running")
+        commit(operator, "KEPT", 1)
+        assert "is behind, with a lag of 1 record" in operator.sql("SELECT * FROM sums", "--strict", code=1).err
+        with operator.session() as session, pytest.raises(DeadlineExceeded, match=upstream):
+            query_rows(session, "SELECT * FROM sums")
+
+    positions_of = writer_checks.query_positions
+
+    def positions_before_a_step(*arguments):
+        """The writer reaches the records of the query's start, while another record arrives."""
+        positions = positions_of(*arguments)
+        if [position.offset for position in positions.get(upstream, ())] == [1]:
+            operator.produce("sales", order("c", 3))
+            commit(operator, "KEPT", 2)
+        return positions
+
+    with monkeypatch.context() as patched:
+        patched.setattr(writer_checks, "query_positions", positions_before_a_step)
+        patched.setattr(writer_checks, "CATCH_UP_S", 60.0)
+        assert answer_to(operator, "SELECT * FROM sums", strict=True) == ([], [])
+
+    commit(operator, "KEPT", 3)
+    operator.report("KEPT", "running")
+    for state in ("waiting", "failed"):
+        operator.report("SUMS", state, problem="no right")
+        [notice] = answer_to(operator, "SELECT * FROM sums a, sums b")[1]
+        assert all(part in notice for part in (f"its query {writer}", state, "no right", "0 records"))
+    operator.report("SUMS", "paused")
+    operator.sql(f"PAUSE {writer}", "-y")
+    assert "is paused" in operator.sql("SELECT * FROM sums").err
+
+
+def test_a_key_is_its_columns_whatever_its_schema_id_or_partition(node, operator):
+    node.create_topic("members", partitions=2)
+    with running_registry() as registry:
+        record = {"type": "record", "name": "Key", "fields": [{"name": "id", "type": "int"}]}
+        first, second = (registry.register("members-key", json.dumps(record | more)) for more in ({}, {"doc": "new"}))
+        assert first != second
+
+        def key(schema_id: int, number: int) -> bytes:
+            return struct.pack(">bIb", 0, schema_id, 2 * number)
+
+        produce(node, "members", *((key(first, number), b'{"n": 1}', 0) for number in (1, 2, 3)))
+        produce(node, "members", (key(second, 1), b'{"n": 2}', 0), (key(second, 2), None, 0))
+        flags = "--registry", registry.url, "-o", "json"
+        formats = "KEY_FORMAT='AVRO', VALUE_FORMAT='JSON'"
+        columns = "k STRUCT<id INT> PRIMARY KEY, n INT"
+        operator.sql(f"CREATE TABLE members ({columns}) WITH (KAFKA_TOPIC='members', {formats})", *flags)
+        queries = [f"SELECT n AS n FROM {source} ORDER BY n" for source in ("members", "latest(members)")]
+        for query in queries:
+            for mask in ((), ("--mask", "key")):
+                answer = operator.sql(query, *flags, *mask).json
+                assert (answer["rows"], answer["notices"]) == ([{"n": 1}, {"n": 2}], [])
+        produce(node, "members", (key(second, 3), b'{"n": 3}', 1))
+        for query in queries:
+            answer = operator.sql(query, *flags).json
+            assert answer["rows"] == [{"n": 2}, {"n": 3}]
+            assert "1 key in several partitions" in answer["notices"][0]
+
+
+def test_print_shows_every_nth_record_with_masks(node, operator):
+    node.create_topic("Log.lines-1", partitions=1)
+    produce(node, "Log.lines-1", *((b"\x00\xff", b'{"n": %d, "pin": 7}' % number, 0) for number in range(7)))
+    rows, notices = answer_to(operator, "PRINT Log.lines-1 FROM BEGINNING INTERVAL 3 LIMIT 3", masks=("value:$.pin",))
+    assert [(key, json.loads(value)["n"], offset) for _, key, value, _, offset in rows] == [
+        ("0x00ff", number, number) for number in (0, 3, 6)
+    ]
+    assert ("7" in "".join(row[2] for row in rows), notices) == (False, [])
+    assert "log.lines-1" in operator.sql("PRINT 'log.lines-1'", code=1).err
+
+
+def test_print_follows_a_topic_from_its_end_and_shows_declared_keys(node, operator):
+    node.create_topic("visits", partitions=1)
+    window = "WINDOW_TYPE='TUMBLING', WINDOW_SIZE='1 SECOND'"
+    operator.apply(
+        f"CREATE TABLE visits (k INT PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='visits', VALUE_FORMAT='JSON', {window})"
+    )
+    produce(node, "visits", (struct.pack(">iq", 1, 0), b"{}", 0))
+    with operator.session() as session, prepare(session, "PRINT `visits`", SqlOptions()) as answer:
+        produce(node, "visits", (struct.pack(">iq", 200, 5000), None, 0))
+        batches = answer.batches()
+        assert [row[1:] for row in next(filter(None, batches))] == [("[200@5000/-]", None, 0, 1)]
+        answer.cancel()
+        assert list(batches) == []
