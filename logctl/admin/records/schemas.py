@@ -216,6 +216,12 @@ class RecordSchemas:
         with self._lock:
             return self._ask(lambda registry: compile_codec(registry, registry.register(subject, source), source))
 
+    def register_id(self, subject: str, schema_id: int) -> None:
+        """Add the schema with this id to the subject, unless the subject has it. Raises as `of_id`."""
+        self.of_id(schema_id)
+        with self._lock:
+            self._ask(lambda registry: (source := registry.schema(schema_id)) and registry.register(subject, source))
+
     def _watched(self, registered: RegisteredCodec) -> RegisteredCodec:
         """Returns the codec, which now warns of ambiguous message indexes."""
         if registered.schema.ambiguity:

@@ -15,6 +15,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from google.protobuf import json_format
+from google.protobuf.unknown_fields import UnknownFieldSet
 
 from logctl.schemas.codecs.codec import shortened, shortest_float
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
@@ -54,6 +55,19 @@ class ProtobufDocuments:
             name = message.DESCRIPTOR.full_name
             raise ValueError(f"the record's key or value has fields that the Protobuf message {name} does not define")
         self.seen[message.DESCRIPTOR] = None
+        return _json(document)
+
+    def declared_fields(self, message_class: Any, payload: bytes) -> str:
+        """Return the JSON of a message without schema id and indexes. Fields with other numbers are skipped.
+        Raises ValueError, also for a field that has another type."""
+        try:
+            message = message_class.FromString(payload)
+            document, size = self._document(message), message.ByteSize()
+        except Exception:  # the library's errors have no common class
+            raise ValueError("it is no Protobuf message with the declared fields") from None
+        message.DiscardUnknownFields()
+        if message.ByteSize() != size:
+            _refuse_other_types(message_class.FromString(payload))
         return _json(document)
 
     def _document(self, message: Any) -> dict[str, Any]:
@@ -101,6 +115,17 @@ class ProtobufDocuments:
             field.TYPE_FLOAT: lambda number: _double(shortest_float(number)),
         }
         return conversions.get(field.type)
+
+
+def _refuse_other_types(message: Any) -> None:
+    """The library takes a field with another wire type for an unknown field."""
+    for unknown in UnknownFieldSet(message):
+        if (field := message.DESCRIPTOR.fields_by_number.get(unknown.field_number)) is not None:
+            raise ValueError(f"its Protobuf field {field.number} does not have the type of {field.name}")
+    for field, value in message.ListFields():
+        if field.message_type is not None and not is_map(field):
+            for inner in value if is_repeated(field) else (value,):
+                _refuse_other_types(inner)
 
 
 def _unchanged(value: Any) -> Any:

@@ -111,6 +111,11 @@ def _read_number(data):
     return (total >> 1) ^ -(total & 1)
 
 
+def is_map_entry(schema, names):
+    schema = resolved(schema, names)
+    return isinstance(schema, dict) and "MapEntry" in (schema.get("connect.internal.type"), schema.get("name"))
+
+
 def avro_read(data, schema, names):
     schema = resolved(schema, names)
     if isinstance(schema, list):
@@ -124,6 +129,8 @@ def avro_read(data, schema, names):
             for _ in range(count):
                 key = avro_read(data, "string", names) if kind == "map" else None
                 items.append((key, avro_read(data, schema["values" if kind == "map" else "items"], names)))
+        if kind == "array" and is_map_entry(schema["items"], names):
+            return {str(entry["key"]): entry["value"] for _, entry in items}
         return dict(items) if kind == "map" else [item for _, item in items]
     return _read_scalar(data, schema)
 

@@ -23,9 +23,10 @@ IMPORTS = {
     "Timestamp": "google/protobuf/timestamp",
 }
 IMPORTS |= {"type.Decimal": "confluent/type/decimal", "field_meta": "confluent/meta"}
+IMPORTS |= {"Value ": "google/protobuf/wrappers"}
 
 
-def proto_schema(row):
+def proto_schema(row, nullable=None):
     def message(fields, name):
         lines = []
         for number, (label, kind) in enumerate(fields, 1):
@@ -40,10 +41,13 @@ def proto_schema(row):
                 lines.append(message(item.fields(), own))
             else:
                 own = PROTO[item.kind]
+                if nullable == "WRAPPER" and "." not in own:
+                    own = f"google.protobuf.{own.title()}Value"
             if item.kind == "DECIMAL":
                 sizes = f'{{key: "precision", value: "{item.precision}"}}, {{key: "scale", value: "{item.scale}"}}'
                 option = f" [(confluent.field_meta) = {{params: [{sizes}]}}]"
-            lines.append(f"{'repeated ' * (kind.kind in ('ARRAY', 'MAP'))}{own} {label} = {number}{option};")
+            count = "repeated " if kind.kind in ("ARRAY", "MAP") else "optional " * (nullable == "OPTIONAL")
+            lines.append(f"{count}{own} {label} = {number}{option};")
         return f"message {name} {{ {' '.join(lines)} }}"
 
     body = message(row.fields(), "Row")
@@ -133,6 +137,8 @@ def proto_read(message):
         item = getattr(message, field.name)
         if field.message_type and field.message_type.GetOptions().map_entry:
             out[field.name] = {str(k): one(item[k]) for k in item}
+        elif field.is_repeated and field.message_type and field.message_type.name.endswith("Entry"):
+            out[field.name] = {str(entry["key"]): entry["value"] for entry in map(one, item)}
         elif field.is_repeated:
             out[field.name] = [one(each) for each in item]
         elif field.has_presence and not message.HasField(field.name):

@@ -8,7 +8,7 @@ import traceback
 
 import numpy as np
 from support.ksql_cases.cases import AdapterGap
-from support.ksql_cases.records import decode_record, encode_record
+from support.ksql_cases.records import decode_record, encode_record, headers_of
 from support.ksql_cases.registry import Registry, register_topics
 from support.ksql_cases.verdicts import compare
 
@@ -20,7 +20,7 @@ from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions, plan_of
 from logctl.services.sql.model.formats.encoding import RowEncoder
-from logctl.services.sql.model.formats.rules import check_formats, check_writable
+from logctl.services.sql.model.formats.rules import check_formats, check_writable, record_parts
 from logctl.services.sql.model.ksql import statements as ksql
 from logctl.services.sql.model.ksql.parsing import parse_statement
 from logctl.services.sql.model.ksql.planning import plan_query
@@ -46,6 +46,9 @@ def define(case, schemas, topics):
             plan = plan_query(statement, {name: find_relation(definitions, name) for name in names})
             check_plan(plan)
             check_writable(plan.sink)
+            for part in record_parts(plan.sink):
+                if part.columns and part.options.schema_id is not None:
+                    schemas.check_schema_id(part)
             query = QueryDefinition(f"Q{number}", text.strip().rstrip(";"), plan.inputs, plan.sink, {}, {})
             apply_edit(definitions, DefinitionEdit(() if is_insert else (plan.sink,), (query,)))
         elif isinstance(statement, ksql.InsertValues):
@@ -70,17 +73,17 @@ def run_query(query, case, registry, schemas, topics, notes):
     relations = {relation.topic: relation for relation in plan.inputs}
     given = {record["topic"] for record in case.get("inputs", ())}
     feed = [
-        (r["topic"], encode_record(r, relations[r["topic"]], registry))
+        (r["topic"], encode_record(r, relations[r["topic"]], registry), headers_of(r))
         for r in case.get("inputs", ())
         if r["topic"] in relations
     ]
-    feed += [(topic, record) for topic in relations if topic not in given for record in topics[topic]]
+    feed += [(topic, record, None) for topic in relations if topic not in given for record in topics[topic]]
     partitions, offsets = [(topic, 0) for topic in relations], collections.Counter()
     with tempfile.TemporaryDirectory() as folder, open_database(pathlib.Path(folder), threads=1) as database:
         pipeline = QueryPipeline(database, plan, schemas)
-        for topic, (key, value, time_ms) in feed:
+        for topic, (key, value, time_ms), headers in feed:
             numbers = np.zeros(1, np.int32), np.array([offsets[topic]], np.int64), np.array([time_ms], np.int64)
-            chunk = RecordChunk(*numbers, BinaryColumn.from_list([key]), BinaryColumn.from_list([value]))
+            chunk = RecordChunk(*numbers, *(BinaryColumn.from_list([part]) for part in (key, value, headers)))
             offsets[topic] += 1
             database.begin()
             result = pipeline.step({topic: [chunk]}, partitions, partitions)

@@ -1,5 +1,6 @@
 """Turns the records of a case into bytes, and results back into values."""
 
+import base64
 import decimal
 import io
 import json
@@ -14,20 +15,35 @@ from support.ksql_cases.registry import SCHEMA_TYPES
 from logctl.common.errors import LogctlError
 from logctl.schemas.registry_client import SchemaSource
 from logctl.services.sql.model.formats.column_types import row_type
+from logctl.wire.records import header_section
 
 KAFKA = {"INTEGER": ">i", "BIGINT": ">q", "DOUBLE": ">d"}
 
 
 def part_of(relation, part):
-    return (
-        (relation.key_columns, relation.key_format)
-        if part == "key"
-        else (relation.value_columns, relation.value_format)
-    )
+    if part == "key":
+        return relation.key_columns, relation.key_format, relation.key_options
+    values = [column for column in relation.value_columns if column.name not in dict(relation.header_columns)]
+    return values, relation.value_format, relation.value_options
+
+
+def payload_type(relation, part):
+    columns, data_format, options = part_of(relation, part)
+    row = row_type(columns)
+    is_bare = len(columns) == 1 if part == "key" else options.is_wrapped is False
+    if data_format.startswith("PROTOBUF"):
+        is_bare &= data_format == "PROTOBUF_NOSR" and row.members[0].kind == "STRUCT"
+    return row.members[0] if is_bare else row
+
+
+def plain_class(relation, part, registry):
+    """Return the class of a message without a schema id."""
+    text = proto_schema(payload_type(relation, part), part_of(relation, part)[2].nullable)
+    return registry.message_class(registry.add("without registry", SchemaSource("PROTOBUF", text)))
 
 
 def encode(value, relation, part, registry):
-    columns, data_format = part_of(relation, part)
+    columns, data_format, options = part_of(relation, part)
     if value is None:
         return None
     if data_format == "JSON":
@@ -37,31 +53,38 @@ def encode(value, relation, part, registry):
     if data_format == "KAFKA":
         code = KAFKA.get(columns[0].type)
         return struct.pack(code, float(value) if code == ">d" else int(value)) if code else as_text(value).encode()
-    subject, row = f"{relation.topic}-{part}", row_type(columns)
-    if registry is None:
-        raise AdapterGap("no registry")
-    if (found := registry.version(subject)) is None:
-        bare = row.members[0] if part == "key" and len(columns) == 1 else row
-        text = (
-            proto_schema(row)
-            if data_format == "PROTOBUF"
-            else dumps(avro_schema(bare, "Row"))
-            if data_format == "AVRO"
-            else "{}"
-        )
-        subject += "/input"  # so that logctl does not write in this schema
-        registry.register(subject, SchemaSource(SCHEMA_TYPES[data_format], text))
-        found = registry.version(subject)
-    head = b"\0" + found.id.to_bytes(4)
-    if found.source.schema_type == "AVRO":
-        schema = json.loads(found.source.text)
-        known = [json.loads(registry.version(r.subject).source.text) for r in found.source.references]
+    if data_format == "PROTOBUF_NOSR":
+        return filled(plain_class(relation, part, registry), value)
+    subject, root = f"{relation.topic}-{part}", payload_type(relation, part)
+    number = options.schema_id or getattr(registry.version(subject), "id", None)
+    if number is None or number in registry.written_by_logctl:
+        text = "{}" if data_format == "JSON_SR" else dumps(avro_schema(root, "Row"))
+        text = proto_schema(root, options.nullable) if data_format == "PROTOBUF" else text
+        # Under another subject, so that logctl does not write in this schema.
+        number, options = registry.add(f"{subject}/input", SchemaSource(SCHEMA_TYPES[data_format], text)), None
+    head, source = b"\0" + number.to_bytes(4), registry.schema(number)
+    if source.schema_type == "AVRO":
+        schema = json.loads(source.text)
+        known = [json.loads(registry.version(r.subject).source.text) for r in source.references]
         return head + avro_write(value, schema, named_types([schema, known], {}))
-    if found.source.schema_type == "JSON":
+    if source.schema_type == "JSON":
         return head + dumps(value).encode()
-    message = registry.message_class(found.id)()
+    names = list(registry.message_class(number).DESCRIPTOR.file.message_types_by_name)
+    wanted = options and options.schema_name
+    indexes = bytes([2, 2 * names.index(wanted.rpartition(".")[2])]) if wanted else b"\0"
+    return head + indexes + filled(registry.message_class(number, indexes), value)
+
+
+def filled(message_class, value):
+    message = message_class()
     proto_fill(message, value)
-    return head + b"\0" + message.SerializeToString()
+    return message.SerializeToString()
+
+
+def headers_of(record):
+    """Return the header section of a record of a case."""
+    pairs = ((header["KEY"], header["VALUE"]) for header in record.get("headers", ()))
+    return header_section([(name, None if value is None else base64.b64decode(value)) for name, value in pairs])
 
 
 def doubles(value, kind):
@@ -80,7 +103,7 @@ def doubles(value, kind):
 
 
 def decode(data, relation, part, registry):
-    columns, data_format = part_of(relation, part)
+    columns, data_format, _ = part_of(relation, part)
     if data is None:
         return None
     if data_format in ("DELIMITED", "NONE") or not columns:
@@ -89,16 +112,15 @@ def decode(data, relation, part, registry):
         code = KAFKA.get(columns[0].type)
         return struct.unpack(code, data)[0] if code else data.decode(errors="replace")
     if data_format in ("JSON", "JSON_SR"):
-        row = row_type(columns)
-        return doubles(
-            loads(data[5 * (data_format == "JSON_SR") :]),
-            row.members[0] if part == "key" and len(columns) == 1 else row,
-        )
+        return doubles(loads(data[5 * (data_format == "JSON_SR") :]), payload_type(relation, part))
+    if data_format == "PROTOBUF_NOSR":
+        return proto_read(plain_class(relation, part, registry).FromString(data))
     number = int.from_bytes(data[1:5])
     if data_format == "AVRO":
         schema = json.loads(registry.schema(number).text)
         return avro_read(io.BytesIO(data[5:]), schema, named_types(schema, {}))
-    return proto_read(registry.message_class(number).FromString(data[6:]))
+    start = 6 + data[5] // 2
+    return proto_read(registry.message_class(number, data[5:start]).FromString(data[start:]))
 
 
 def encode_record(record, relation, registry):

@@ -1,6 +1,7 @@
 """A schema registry in memory, with the schemas that a case declares."""
 
 import collections
+import itertools
 
 from support.ksql_cases.cases import dumps
 
@@ -13,17 +14,26 @@ SCHEMA_TYPES = {"AVRO": "AVRO", "PROTOBUF": "PROTOBUF", "JSON_SR": "JSON", "JSON
 
 class Registry:
     def __init__(self):
-        self.sources, self.subjects = [None], collections.defaultdict(list)
+        self.sources, self.subjects = {}, collections.defaultdict(list)
+        self.written_by_logctl = set()
 
-    def register(self, subject, source):
-        if source not in self.sources:
-            self.sources.append(source)
-        if (number := self.sources.index(source)) not in self.subjects[subject]:
+    def add(self, subject, source, number=None):
+        """`number`: the id that the case gives the schema."""
+        number = number or next((n for n, known in self.sources.items() if known == source), None)
+        number = number or next(n for n in itertools.count(1) if n not in self.sources)
+        self.sources[number] = source
+        if number not in self.subjects[subject]:
             self.subjects[subject].append(number)
         return number
 
+    def register(self, subject, source):
+        is_new = source not in self.sources.values()
+        number = self.add(subject, source)
+        self.written_by_logctl |= {number} if is_new else set()
+        return number
+
     def schema(self, number, **_):
-        return self.sources[number] if 0 < number < len(self.sources) else None
+        return self.sources.get(number)
 
     def version(self, subject, version=-1, **_):
         ids = self.subjects[subject]
@@ -35,8 +45,8 @@ class Registry:
         schemas._schemas._ask = lambda request: request(self)
         return schemas
 
-    def message_class(self, number):
-        return record_schemas._of_id(self, number).codec.indexed_class(b"\0")[0]
+    def message_class(self, number, indexes=b"\0"):
+        return record_schemas._of_id(self, number).codec.indexed_class(indexes)[0]
 
 
 def register_topics(case, registry):
@@ -52,7 +62,8 @@ def register_topics(case, registry):
             references = []
             for reference in topic.get(f"{part}SchemaReferences", ()):
                 body = reference["schema"] if isinstance(reference["schema"], str) else dumps(reference["schema"])
-                registry.register(reference["name"], SchemaSource(SCHEMA_TYPES[reference["format"]], body))
+                registry.add(reference["name"], SchemaSource(SCHEMA_TYPES[reference["format"]], body))
                 references.append(SchemaReference(reference["name"], reference["name"], 1))
             body = schema if named == "PROTOBUF" else dumps(schema)
-            registry.register(f"{topic['name']}-{part}", SchemaSource(SCHEMA_TYPES[named], body, tuple(references)))
+            source = SchemaSource(SCHEMA_TYPES[named], body, tuple(references))
+            registry.add(f"{topic['name']}-{part}", source, topic.get(f"{part}SchemaId"))

@@ -63,6 +63,9 @@ class DropRelation(NamedTuple):
 
 def _topic_deletion(session: Session, relation: SqlRelation, definitions: SqlDefinitions) -> Plan:
     name = relation.topic
+    if relation.is_source:
+        message = f"cannot delete topic {name}, because {label(relation)} is a read-only SOURCE"
+        raise OperationFailed(message, "leave DELETE TOPIC out of the DROP statement")
     others = [label(other) for other in definitions.relations.values() if other.topic == name and other != relation]
     if others:
         raise OperationFailed(

@@ -42,7 +42,7 @@ from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, replanned
-from logctl.services.sql.model.formats.rules import check_formats, check_writable
+from logctl.services.sql.model.formats.rules import check_formats, check_writable, record_parts
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation, is_declared_by
 from logctl.services.sql.model.ksql.rules import QueryRules
@@ -156,7 +156,7 @@ class _DefinitionDraft:
     def _warn_about_newer_schema(self, existing: SqlRelation, statement: CreateRelation) -> None:
         kept = f"{label(existing)} keeps its existing columns"
         try:
-            if declared_relation(statement, registry_schemas(self._session)) != existing:
+            if declared_relation(statement, registry_schemas(self._session)).columns != existing.columns:
                 advice = f"to use the latest schema, DROP and CREATE the {existing.kind.lower()}"
                 self._warnings.append(f"{kept}, which differ from the latest schema in the registry; {advice}")
         except UsageError as error:
@@ -227,6 +227,9 @@ class _DefinitionDraft:
         else:
             check_step_limits(plan)
         check_writable(plan.sink)
+        for part in record_parts(plan.sink):
+            if part.columns and part.options.schema_id is not None:
+                registry_schemas(self._session).check_schema_id(part)
         return plan
 
     def _same_query(

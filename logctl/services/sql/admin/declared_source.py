@@ -110,25 +110,25 @@ class DeclaredSource:
 
     def _chunks(self) -> Iterator[MaskedChunk]:
         reads = self._reads
+        parts = RecordParts(headers=bool(self._relation.header_columns), with_ids=False)
         if self._keys is None:
             identify = self._key_identities if reads.has_masks and self._relation.kind == "TABLE" else None
-            return reads.chunks(self._spans, RecordParts(with_ids=False), identify=identify)
+            return reads.chunks(self._spans, parts, identify=identify)
         chunks = chunks_with_keys(
             self._relation,
             self._keys,
             self._spans,
             reads.partition_count(self._topic),
-            lambda spans: (masked.chunk for masked in reads.chunks(spans, RecordParts(with_ids=False))),
+            lambda spans: (masked.chunk for masked in reads.chunks(spans, parts)),
         )
         return (MaskedChunk(chunk, None) for chunk in chunks)
 
     @cached_property
     def _key_decoder(self) -> RowDecoder:
         relation = self._relation
-        only_key = relation._replace(
-            columns=relation.key_columns, header_columns=(), value_format="NONE", timestamp_column=None
+        return RowDecoder(
+            relation.without_value(), self._reads.schemas if relation.key_format in _REGISTRY_FORMATS else None
         )
-        return RowDecoder(only_key, self._reads.schemas if relation.key_format in _REGISTRY_FORMATS else None)
 
     def _key_identities(self, chunk: RecordChunk) -> BinaryColumn:
         """Return the key columns of each record as text, or its key if that cannot be decoded."""

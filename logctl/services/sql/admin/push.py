@@ -102,7 +102,13 @@ class _PushRun:
         return {partition: span.end for partition, span in held.items()}, dict(held) if needs_rows else {}
 
     def _new_reader(self, spans: Mapping[TopicPartition, tuple[int, int | None]]) -> ChunkReader:
-        return ChunkReader(self._session.cluster, spans, timeout_s=self._session.timeout_s, fetch_bytes=_FETCH_BYTES)
+        return ChunkReader(
+            self._session.cluster,
+            spans,
+            timeout_s=self._session.timeout_s,
+            fetch_bytes=_FETCH_BYTES,
+            with_headers=self._plan.reads_headers,
+        )
 
     def batches(self, limit: int | None) -> Iterator[list[SqlRow]]:
         steps = self._steps()

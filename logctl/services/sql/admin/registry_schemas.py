@@ -3,26 +3,29 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping
 from functools import cache, cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
+from logctl.schemas.protobuf.fields import is_repeated
 from logctl.services.registry.plugin import REGISTRY
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 from logctl.services.sql.model.formats.column_types import ColumnType, row_type
 from logctl.services.sql.model.formats.json_rewriting import is_json
-from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
+from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, RecordPart
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION
 from logctl.services.sql.model.schema_columns import (
     ADHOC_TYPES,
     DECLARED_TYPES,
     SchemaTypes,
     as_columns,
     with_text_at,
+    with_time_numbers,
     with_types,
 )
 from logctl.services.sql.model.schemas import DecodedColumn, FieldPath, SqlSchemas
@@ -53,16 +56,19 @@ def registry_schemas(
 class _SchemaReader:
     """`to_json` takes a payload with its schema id, and raises ValueError."""
 
-    def __init__(self, registered: RegisteredCodec) -> None:
+    def __init__(self, registered: RegisteredCodec, declared: ColumnType | None) -> None:
         self._registered = registered
         self._messages: dict[Any, None] = {}
         self.to_json: Callable[[bytes], str] = _json_text
         codec: Any = registered.codec
+        self._avro: AvroType | None = None
         if registered.schema_type == "AVRO":
             from logctl.schemas.codecs.avro_json import avro_to_json
 
+            root = registered.schema.root
+            self._avro = root if declared is None else with_time_numbers(root, declared)
             # A longer decimal would silently become NULL in its DECIMAL column.
-            self.to_json = avro_to_json(registered.schema.root, codec.within_precision())
+            self.to_json = avro_to_json(self._avro, codec.within_precision())
         elif registered.schema_type == "PROTOBUF":
             from logctl.schemas.codecs.protobuf_json import ProtobufDocuments
 
@@ -73,8 +79,7 @@ class _SchemaReader:
     def flat_avro(self) -> AvroType | None:
         from logctl.services.sql.model.avro_columns import is_flat
 
-        schema = self._registered.schema
-        return schema.root if self._registered.schema_type == "AVRO" and is_flat(schema.root) else None
+        return self._avro if self._avro is not None and is_flat(self._avro) else None
 
     def root_type(self) -> ColumnType:
         """For Protobuf, the fields of the messages that records have used so far."""
@@ -94,7 +99,9 @@ class _RegistrySchemas:
         self._has_registry = has_registry
         self._schemas = RecordSchemas()
         self._lock = threading.Lock()
-        self._reader = lru_cache(_SCHEMAS_KEPT)(lambda schema_id: _SchemaReader(self._of_id(schema_id)))
+        self._reader = lru_cache(_SCHEMAS_KEPT)(
+            lambda schema_id, declared: _SchemaReader(self._of_id(schema_id), declared)
+        )
 
     def _of_id(self, schema_id: int) -> RegisteredCodec:
         if schema_id in self._files:
@@ -112,7 +119,7 @@ class _RegistrySchemas:
 
     def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
         """A schema that is not a record has no fields."""
-        root = with_text_at(self._reader(schema_id).root_type(), as_text)
+        root = with_text_at(self._reader(schema_id, None).root_type(), as_text)
         return as_columns(root, "", ADHOC_TYPES) if root.kind == "STRUCT" else ()
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
@@ -120,6 +127,14 @@ class _RegistrySchemas:
             return None
         anonymous = ANONYMOUS_KEY if subject.endswith("-key") else ANONYMOUS_VALUE
         return _FORMATS[latest.schema_type], as_columns(_root_type(latest), anonymous, DECLARED_TYPES)
+
+    def declared_type(self, part: RecordPart) -> tuple[DataFormat, ColumnType] | None:
+        schema_id = part.options.schema_id
+        registered = self._latest(part.subject) if schema_id is None else self._registry().of_id(schema_id)
+        if registered is None:
+            return None
+        root = _root_type(registered, part.options.schema_name, as_connect=True)
+        return _FORMATS[registered.schema_type], with_types(root, DECLARED_TYPES)
 
     def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
         if chunk.id_headers is None:
@@ -147,8 +162,8 @@ class _RegistrySchemas:
         except (ValueError, UnusableSchema):
             return HeaderId(_UNKNOWN_ID).to_bytes()
 
-    def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
-        at_once = self._at_once(payloads) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
+    def to_json(self, payloads: BinaryColumn, declared: ColumnType | None = None) -> DecodedColumn:
+        at_once = self._at_once(payloads, declared) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
         if at_once is not None and (at_once.is_present == payloads.is_present).all():
             return DecodedColumn(at_once, {})
         rows, errors = payloads.to_list(), {}
@@ -159,7 +174,7 @@ class _RegistrySchemas:
             if payload is None or len(payload) < _HEADER_BYTES or payload[0]:
                 continue
             if (to_json := by_header.get(header := payload[:_HEADER_BYTES])) is None:
-                to_json = by_header[header] = self._converter(int.from_bytes(header))
+                to_json = by_header[header] = self._converter(int.from_bytes(header), declared)
             try:
                 rows[row] = to_json(payload).encode()
             except ValueError as error:
@@ -168,7 +183,7 @@ class _RegistrySchemas:
                 rows[row], errors[row] = None, "the record's key or value is nested too deeply to decode"
         return DecodedColumn(payloads.from_list(rows) if by_header or at_once else payloads, errors)
 
-    def _at_once(self, payloads: BinaryColumn) -> BinaryColumn | None:
+    def _at_once(self, payloads: BinaryColumn, declared: ColumnType | None) -> BinaryColumn | None:
         """The documents of the most frequent schema, if that is a flat Avro schema."""
         import numpy as np
 
@@ -180,7 +195,7 @@ class _RegistrySchemas:
             return None
         schema_id = int(known[counts.argmax()])
         try:
-            root = self._reader(schema_id).flat_avro
+            root = self._reader(schema_id, declared).flat_avro
         except UnusableSchema:
             return None
         if root is None:
@@ -190,9 +205,9 @@ class _RegistrySchemas:
         has_header[has_header] = ids == schema_id
         return flat_to_json(root, payloads, has_header)
 
-    def _converter(self, schema_id: int) -> Callable[[bytes], str]:
+    def _converter(self, schema_id: int, declared: ColumnType | None) -> Callable[[bytes], str]:
         try:
-            return self._reader(schema_id).to_json
+            return self._reader(schema_id, declared).to_json
         except UnusableSchema as error:
             reason = error.message
             if schema_id == _UNKNOWN_ID:
@@ -203,31 +218,43 @@ class _RegistrySchemas:
 
         return refuse
 
-    def encoder(self, subject: str, data_format: DataFormat, columns: Sequence[SqlColumn]) -> Callable[[str], bytes]:
+    def check_schema_id(self, part: RecordPart) -> None:
+        self._in_named_schema(part)
+
+    def _in_named_schema(self, part: RecordPart) -> Callable[[str], bytes]:
+        assert part.options.schema_id is not None
+        registered = self._registry().of_id(part.options.schema_id)
+        _refuse_rules(registered, f"the schema with the id {registered.id}")
+        if isinstance(encoder := _foreign_encoder(registered, part), str):
+            name = f"{part.name.upper()}_SCHEMA_ID"
+            message = f"the {part.name} columns cannot be written in the schema of {name}={registered.id}: {encoder}"
+            raise UsageError(
+                message, f"give the columns the names and types of the schema's fields, or leave out {name}"
+            )
+        return encoder
+
+    def encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
         The function raises ValueError for a row that the schema cannot hold."""
         from logctl.schemas.registry_client import SchemaSource
-        from logctl.services.sql.model import row_payloads
-        from logctl.services.sql.model.row_schemas import schema_text
+        from logctl.services.sql.model.row_payloads import own_payloads
+        from logctl.services.sql.model.row_schemas import json_schema_text, schema_text
 
-        row, unwrapped = row_type(columns), is_unwrapped(columns, data_format)
-        name = "Key" if subject.endswith("-key") else "Value"
-        schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == data_format)
-        latest = self._latest(subject)
-        for_java = latest is None or not _has_earlier_spelling(latest, name)
-        text = schema_text(row.members[0] if unwrapped else row, data_format, name, for_java=for_java)
-        source = SchemaSource(schema_type, text)
-        if latest is not None and latest.has_rules:
-            raise OperationFailed(
-                f"the schema of subject {subject} has rules, such as field encryption, that logctl SQL cannot apply",
-                "write the rows to a topic whose schema has no Schema Registry rules",
-            )
-        if latest is not None and latest.schema_type == schema_type and not _has_text(latest, source.text):
-            root = with_types(_root_type(latest), DECLARED_TYPES)
-            for is_field in (True, False) if unwrapped else (False,):
-                if row_payloads.is_writable_as(row.members[0] if is_field else row, root):
-                    return row_payloads.foreign_payloads(latest, row, root, is_unwrapped=is_field)
-        return row_payloads.own_payloads(self._registry().register(subject, source), row, is_unwrapped=unwrapped)
+        latest = self._latest(part.subject)
+        if latest is not None:
+            _refuse_rules(latest, f"the schema of subject {part.subject}")
+        if (schema_id := part.options.schema_id) is not None:
+            named = self._in_named_schema(part)
+            if latest is None or latest.id != schema_id:
+                self._registry().register_id(part.subject, schema_id)  # Confluent's converters look for its version
+            return named
+        schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == part.format)
+        text = schema_text(part)
+        if latest is not None and part.format == "JSON_SR" and _has_earlier_spelling(latest, part.name.title()):
+            text = json_schema_text(part.root_type, part.options.schema_name or part.name.title(), for_java=False)
+        if latest and not _has_text(latest, text) and callable(encoder := _foreign_encoder(latest, part)):
+            return encoder
+        return own_payloads(self._registry().register(part.subject, SchemaSource(schema_type, text)), part)
 
     def _latest(self, subject: str) -> RegisteredCodec | None:
         try:
@@ -236,28 +263,79 @@ class _RegistrySchemas:
             return None
 
 
-def _root_type(registered: RegisteredCodec) -> ColumnType:
-    """For Protobuf, that of the first message."""
+def _root_type(registered: RegisteredCodec, message: str | None = None, *, as_connect: bool = False) -> ColumnType:
+    """For Protobuf, that of the named message, or else of the first."""
+    from logctl.services.sql.model.row_payloads import protobuf_message
+
+    types = SchemaTypes(as_connect=as_connect)
     if registered.schema_type == "AVRO":
-        return SchemaTypes().of_avro(registered.schema.root)
+        return types.of_avro(registered.schema.root)
     if registered.schema_type == "JSON":
-        return SchemaTypes().of_json_schema(registered.schema.root)
-    codec: Any = registered.codec
+        return types.of_json_schema(registered.schema.root)
     try:
-        return SchemaTypes().of_message(codec.indexed_class(b"\0")[0].DESCRIPTOR)
-    except ValueError:
-        raise UnusableSchema(f"the Protobuf schema with the id {registered.id} defines no message") from None
+        return types.of_message(protobuf_message(registered, message))
+    except ValueError as error:
+        reason = "it defines no message" if message is None else error
+        raise UnusableSchema(f"the Protobuf schema with the id {registered.id} cannot be used: {reason}") from None
+
+
+def _refuse_rules(registered: RegisteredCodec, label: str) -> None:
+    if registered.has_rules:
+        raise OperationFailed(
+            f"{label} has rules, such as field encryption, that logctl SQL cannot apply",
+            "write the rows to a topic whose schema has no Schema Registry rules",
+        )
+
+
+def _foreign_encoder(registered: RegisteredCodec, part: RecordPart) -> Callable[[str], bytes] | str:
+    """Return the encoder of the part in a schema that logctl has not made, or else the reason why there is none."""
+    from logctl.services.sql.model.row_payloads import foreign_payloads, schema_misfit
+
+    if misfit := _options_misfit(registered, part):
+        return misfit
+    row, is_current = row_type(part.columns), part.version != FIRST_VERSION
+    forms = [part.is_unwrapped, *[False] * (part.is_unwrapped and part.options.is_wrapped is None)]
+    misfits = []
+    for as_connect in (True, False) if is_current else (False,):
+        root = with_types(_root_type(registered, part.options.schema_name, as_connect=as_connect), DECLARED_TYPES)
+        for is_unwrapped in forms:
+            misfits.append(schema_misfit(row.members[0] if is_unwrapped else row, root, is_current=is_current))
+            if not misfits[-1]:
+                return foreign_payloads(registered, part, root, is_unwrapped=is_unwrapped)
+    return misfits[0]
+
+
+def _options_misfit(registered: RegisteredCodec, part: RecordPart) -> str:
+    """Return why the schema contradicts the part's format, name or form of nulls, or an empty string."""
+    from logctl.services.sql.model.row_payloads import protobuf_message
+
+    name = part.options.schema_name
+    if _FORMATS[registered.schema_type] != part.format:
+        return f"it has the format {_FORMATS[registered.schema_type]}, not {part.format}"
+    if part.format != "PROTOBUF":
+        root = registered.schema.root
+        if part.format == "AVRO":
+            own_name = root.name or name
+        else:
+            own_name = root.source.get("title") if isinstance(root.source, dict) else None
+        return "" if name in (None, own_name) else f"its name is not {name}"
+    try:
+        message = protobuf_message(registered, name)
+    except ValueError as error:
+        return str(error)
+    lossy = [field.name for field in message.fields if not (field.has_presence or is_repeated(field))]
+    return f"its field {lossy[0]} cannot be null" if lossy and part.options.nullable else ""
 
 
 def _has_earlier_spelling(registered: RegisteredCodec, name: str) -> bool:
     """Return whether this is a JSON Schema that only release f93c5efa wrote. Its subject keeps that spelling, because
     Confluent's registry takes the change to `oneOf` for incompatible."""
-    from logctl.services.sql.model.row_schemas import schema_text
+    from logctl.services.sql.model.row_schemas import json_schema_text
 
     if registered.schema_type != "JSON":
         return False
     root = with_types(_root_type(registered), DECLARED_TYPES)
-    earlier, current = (schema_text(root, "JSON_SR", name, for_java=for_java) for for_java in (False, True))
+    earlier, current = (json_schema_text(root, name, for_java=for_java) for for_java in (False, True))
     return earlier != current and _has_text(registered, earlier)
 
 

@@ -6,22 +6,26 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from logctl.common.files import exact_json
 from logctl.schemas.codecs.codec import DataMisfit, RegisteredCodec, shortened
-from logctl.services.sql.model.formats.column_types import ColumnType
-from logctl.services.sql.model.row_schemas import avro_writer
+from logctl.services.sql.model.formats.column_types import ColumnType, row_type, with_map_entries
+from logctl.services.sql.model.formats.rules import RecordPart
+from logctl.services.sql.model.row_schemas import avro_writer, has_map_entries
 
 _MAY_BE_SLOW_OR_INEXACT: Final = re.compile(r"pattern|multipleOf|[rR]ef\"")
 _loads_keeping_digits: Final = json.JSONDecoder(parse_float=str).decode
 
 
-def own_payloads(registered: RegisteredCodec, row: ColumnType, *, is_unwrapped: bool) -> Callable[[str], bytes]:
-    """`registered` has the `schema_text` of the row, or of its only field if that is unwrapped."""
+def own_payloads(registered: RegisteredCodec, part: RecordPart) -> Callable[[str], bytes]:
+    """`registered` has the `schema_text` of the part."""
     header = b"\0" + registered.id.to_bytes(4)
-    if registered.schema_type == "PROTOBUF" or (is_unwrapped and row.members[0].kind == "BLOB"):
-        return foreign_payloads(registered, row, row.members[0] if is_unwrapped else row, is_unwrapped=is_unwrapped)
+    row, root, is_unwrapped = row_type(part.columns), part.root_type, part.is_unwrapped
+    if registered.schema_type == "PROTOBUF" or root.kind == "BLOB":
+        root = with_map_entries(root) if has_map_entries(part) else root
+        return foreign_payloads(registered, part, root, is_unwrapped=is_unwrapped)
     if registered.schema_type == "AVRO" and is_unwrapped:
         write_field = avro_writer(row.members[0])
         return lambda text: header + write_field(_not_null(_loads_keeping_digits(text)[row.names[0]]))
@@ -40,54 +44,90 @@ def own_payloads(registered: RegisteredCodec, row: ColumnType, *, is_unwrapped: 
 
 
 def foreign_payloads(
-    registered: RegisteredCodec, row: ColumnType, root: ColumnType, *, is_unwrapped: bool
+    registered: RegisteredCodec, part: RecordPart, root: ColumnType, *, is_unwrapped: bool
 ) -> Callable[[str], bytes]:
-    """`root`: the type of the schema, for which `is_writable_as` holds."""
+    """`root`: the type of the schema, for which `schema_misfit` finds nothing."""
     encode = registered.encode
     if registered.schema_type == "PROTOBUF":
-        encode = _protobuf_encoder(registered)
+        encode = _protobuf_encoder(registered, part.options.schema_name)
     elif registered.schema_type == "JSON" and not _MAY_BE_SLOW_OR_INEXACT.search(registered.schema.text):
         encode = _json_encoder(registered)
-
-    def payload(text: str) -> bytes:
-        document, ours = exact_json.loads(text), row
-        if is_unwrapped:
-            document, ours = document[row.names[0]], row.members[0]
-        return encode(_respelled(document, ours, root, omit_nulls=registered.schema_type == "JSON"))
-
-    return payload
+    document = row_documents(part, root, is_unwrapped=is_unwrapped)
+    return lambda text: encode(document(text))
 
 
-def is_writable_as(ours: ColumnType, theirs: ColumnType) -> bool:
-    """Whether each field has a field of the same type in the schema, whose name may differ by case."""
+def row_documents(part: RecordPart, root: ColumnType, *, is_unwrapped: bool) -> Callable[[str], Any]:
+    """The function gives a row's JSON text the names and forms of the schema whose type is `root`."""
+    row, omit_nulls = row_type(part.columns), part.format == "JSON_SR"
+    if is_unwrapped:
+        return lambda text: _respelled(exact_json.loads(text)[row.names[0]], row.members[0], root, omit_nulls)
+    return lambda text: _respelled(exact_json.loads(text), row, root, omit_nulls)
+
+
+def schema_misfit(ours: ColumnType, theirs: ColumnType, *, is_current: bool, path: str = "") -> str:
+    """Return why values of our type cannot be written in the schema's type, or an empty string. Names may differ by
+    case. `is_current`: also widen decimals and check required fields, which relations of version 1 do not."""
     if ours.kind == theirs.kind == "STRUCT":
         fields = {name.lower(): member for name, member in theirs.fields()}
-        pairs = ((member, fields.get(name.lower())) for name, member in ours.fields())
-        return all(other is not None and is_writable_as(member, other) for member, other in pairs)
+        for name, member in ours.fields():
+            if (other := fields.get(name.lower())) is None:
+                return f"it has no field {path}{name}"
+            if misfit := schema_misfit(member, other, is_current=is_current, path=f"{path}{name}."):
+                return misfit
+        given = {name.lower() for name in ours.names}
+        missing = [name for name in theirs.required if name.lower() not in given]
+        return f"its field {path}{missing[0]} needs a value" if missing and is_current else ""
     if ours.kind == theirs.kind and ours.is_nested:
-        return is_writable_as(ours.members[0], theirs.members[0])
-    return ours == theirs or (ours.kind, theirs.kind) == ("INTEGER", "BIGINT")
+        return schema_misfit(ours.members[0], theirs.members[0], is_current=is_current, path=path)
+    if str(ours) == str(theirs) or (ours.kind, theirs.kind) == ("INTEGER", "BIGINT"):
+        return ""
+    is_longer = 0 <= theirs.scale - ours.scale <= theirs.precision - ours.precision
+    if ours.kind == theirs.kind == "DECIMAL" and is_current and is_longer:
+        return ""
+    return f"{f'its field {path[:-1]}' if path else 'it'} has the type {theirs}, not {ours}"
 
 
-def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, *, omit_nulls: bool) -> Any:
-    if value is None or not ours.is_nested:
-        return value
+def protobuf_message(registered: RegisteredCodec, name: str | None) -> Any:
+    """Return the descriptor of the named message, or else of the first."""
+    codec: Any = registered.codec
+    if name is None:
+        return codec.indexed_class(b"\0")[0].DESCRIPTOR
+    full_name = codec.message_named(name)
+    return next(message for message in codec.message_types() if message.full_name == full_name)
+
+
+def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, omit_nulls: bool) -> Any:
+    if value is None:
+        return None
+    if not ours.is_nested:
+        return _connect_number(value, ours.kind) if theirs.has_connect_form else value
     if ours.kind == "STRUCT":
         fields = {name.lower(): (name, member) for name, member in theirs.fields()}
         pairs = ((value[name], member, *fields[name.lower()]) for name, member in ours.fields())
-        found = {name: _respelled(item, member, other, omit_nulls=omit_nulls) for item, member, name, other in pairs}
-        return {name: item for name, item in found.items() if item is not None or not omit_nulls}
+        items = {name: _respelled(item, member, other, omit_nulls) for item, member, name, other in pairs}
+        kept = {name: item for name, item in items.items() if item is not None or not omit_nulls}
+        return dict.fromkeys(theirs.null_filled) | kept
     members = (ours.members[0], theirs.members[0])
-    if ours.kind == "MAP":
-        return {key: _respelled(item, *members, omit_nulls=omit_nulls) for key, item in value.items()}
-    return [_respelled(item, *members, omit_nulls=omit_nulls) for item in value]
+    if ours.kind == "ARRAY":
+        return [_respelled(item, *members, omit_nulls) for item in value]
+    entries = {key: _respelled(item, *members, omit_nulls) for key, item in value.items()}
+    return [{"key": key, "value": item} for key, item in entries.items()] if theirs.has_connect_form else entries
 
 
-def _protobuf_encoder(registered: RegisteredCodec) -> Callable[..., bytes]:
+def _connect_number(text: str, kind: str) -> int:
+    """Return the days since 1970, or the milliseconds since midnight or since 1970."""
+    moment = datetime.fromisoformat(f"1970-01-01T{text}" if kind == "TIME" else text.removesuffix("Z"))
+    unit = timedelta(days=1) if kind == "DATE" else timedelta(milliseconds=1)
+    number, rest = divmod(moment - datetime(1970, 1, 1), unit)
+    if rest:
+        raise ValueError(f"a {kind} has microseconds, but the schema holds only milliseconds")
+    return number
+
+
+def _protobuf_encoder(registered: RegisteredCodec, name: str | None) -> Callable[..., bytes]:
     from logctl.schemas.codecs.protobuf_json import in_protobuf_mapping
 
-    codec: Any = registered.codec
-    message = codec.indexed_class(b"\0")[0].DESCRIPTOR
+    message = protobuf_message(registered, name)
     return lambda document: registered.encode(in_protobuf_mapping(message, document), message.full_name)
 
 

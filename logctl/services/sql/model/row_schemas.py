@@ -10,9 +10,9 @@ from datetime import date, datetime, time, timedelta
 from typing import Any, Final
 
 from logctl.schemas.codecs.codec import zigzag
-from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE
-from logctl.services.sql.model.continuous.plan import DataFormat
+from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE
 from logctl.services.sql.model.formats.column_types import ColumnType
+from logctl.services.sql.model.formats.rules import RecordPart
 from logctl.services.sql.model.schema_columns import CONNECT_DECIMAL
 
 _AVRO: Final = {
@@ -52,34 +52,60 @@ _PROTOBUF: Final = {
     "DECIMAL": (f".{DECIMAL_MESSAGE}", "confluent/meta.proto", "confluent/type/decimal.proto"),
 }
 """The type, and the files that it needs."""
+_WRAPPERS: Final = {
+    "BOOLEAN": "Bool",
+    "INTEGER": "Int32",
+    "BIGINT": "Int64",
+    "DOUBLE": "Double",
+    "VARCHAR": "String",
+    "BLOB": "Bytes",
+}
 _EPOCH: Final = datetime(1970, 1, 1)
 _MICROSECOND: Final = timedelta(microseconds=1)
 _DOUBLE: Final = struct.Struct("<d")
 
 
-def schema_text(root: ColumnType, data_format: DataFormat, name: str, *, for_java: bool = True) -> str:
-    """`root`: the STRUCT of the columns, or the type of an unwrapped column. `name`: of the record or message. Without
-    `for_java`, a JSON Schema is that of release f93c5efa."""
-    if data_format == "AVRO":
-        return json.dumps(_avro_type(root, f"logctl.{name}"))
-    if data_format == "JSON_SR":
-        return json.dumps({"title": name} | _json_schema(root, for_java))
+def schema_text(part: RecordPart) -> str:
+    """Return the schema that logctl gives the part's columns."""
+    root, name = part.root_type, part.options.schema_name
+    if part.format == "AVRO":
+        return json.dumps(_avro_type(root, name or f"logctl.{part.name.title()}", set() if name else None))
+    if part.format == "JSON_SR":
+        return json_schema_text(root, name or part.name.title())
+    package, _, name = (name or f"logctl.{part.name.title()}").rpartition(".")
     imports: set[str] = set()
-    message = _message(root, name, imports)
-    head = ['syntax = "proto3";', "package logctl;", *(f'import "{file}";' for file in sorted(imports))]
-    return "\n".join((*head, message))
+    message = _message(root, name, part, imports)
+    head = ['syntax = "proto3";', *[f"package {package};"] * bool(package)]
+    return "\n".join((*head, *(f'import "{file}";' for file in sorted(imports)), message))
 
 
-def _avro_type(column_type: ColumnType, full_name: str) -> Any:
+def json_schema_text(root: ColumnType, title: str, *, for_java: bool = True) -> str:
+    """Without `for_java`, the JSON Schema is that of release f93c5efa."""
+    return json.dumps({"title": title} | _json_schema(root, for_java))
+
+
+def has_map_entries(part: RecordPart) -> bool:
+    """Return whether `schema_text` has maps in Connect's form, in which a value can be null."""
+    return part.format == "PROTOBUF_NOSR" or part.options.nullable is not None
+
+
+def _avro_type(column_type: ColumnType, full_name: str, taken: set[str] | None) -> Any:
+    """`taken`: the names so far, if the user has named the schema. Inner records are then named as by Connect, so that
+    Java's classes can be generated for them."""
     kind = column_type.kind
     if kind == "STRUCT":
+        while taken is not None and full_name in taken:
+            full_name += "_"
+        if taken is not None:
+            taken.add(full_name)
+        inner = "{}.{}_" if taken is None else "{}_{}"
         fields = [
-            {"name": name, "type": ["null", _avro_type(member, f"{full_name}.{name}_")], "default": None}
+            {"name": name, "type": ["null", _avro_type(member, inner.format(full_name, name), taken)], "default": None}
             for name, member in column_type.fields()
         ]
         return {"type": "record", "name": full_name, "fields": fields}
     if column_type.is_nested:
-        member = ["null", _avro_type(column_type.members[0], full_name)]
+        member = ["null", _avro_type(column_type.members[0], full_name, taken)]
         return {"type": kind.lower(), "items" if kind == "ARRAY" else "values": member}
     size = {"precision": column_type.precision, "scale": column_type.scale}
     return {"type": "bytes", "logicalType": "decimal", **size} if kind == "DECIMAL" else _AVRO[kind]
@@ -117,13 +143,22 @@ def _json_keywords(column_type: ColumnType, members: list[dict[str, Any]]) -> di
     return _JSON_SCHEMA[column_type.kind]
 
 
-def _message(struct_type: ColumnType, name: str, imports: set[str]) -> str:
+def _message(struct_type: ColumnType, name: str, part: RecordPart, imports: set[str]) -> str:
     lines = []
+    nullable = part.options.nullable or ("OPTIONAL" if part.format == "PROTOBUF" else None)
     for number, (field, member) in enumerate(struct_type.fields(), 1):
         item, option = member.members[0] if member.kind in ("ARRAY", "MAP") else member, ""
-        if item.kind == "STRUCT":
+        declared = {"ARRAY": "repeated {}", "MAP": "map<string, {}>"}.get(member.kind)
+        if member.kind == "MAP" and has_map_entries(part):
+            declared, item_name = "repeated {}", f"Map{number}Entry"
+            item = ColumnType("STRUCT", (ColumnType("VARCHAR"), item), ("key", "value"))
+            lines.append(_message(item, item_name, part, imports))
+        elif item.kind == "STRUCT":
             item_name = f"Struct{number}"
-            lines.append(_message(item, item_name, imports))
+            lines.append(_message(item, item_name, part, imports))
+        elif nullable == "WRAPPER" and item.kind in _WRAPPERS:
+            item_name = f".google.protobuf.{_WRAPPERS[item.kind]}Value"
+            imports.add(WRAPPERS_FILE)
         else:
             item_name, *files = _PROTOBUF[item.kind]
             imports.update(files)
@@ -131,7 +166,7 @@ def _message(struct_type: ColumnType, name: str, imports: set[str]) -> str:
             size = {"precision": item.precision, "scale": item.scale}
             parameters = ", ".join(f'{{key: "{key}", value: "{value}"}}' for key, value in size.items())
             option = f" [(confluent.field_meta) = {{params: [{parameters}]}}]"
-        declared = {"ARRAY": "repeated {}", "MAP": "map<string, {}>"}.get(member.kind, "optional {}")
+        declared = declared or ("optional {}" if nullable == "OPTIONAL" else "{}")
         lines.append(f"{declared.format(item_name)} {field} = {number}{option};")
     return "\n".join((f"message {name} {{", *lines, "}"))
 

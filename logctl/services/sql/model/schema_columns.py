@@ -6,12 +6,13 @@ A field that SQL has no type for is JSON: a union of several types, a recursive 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
-from logctl.schemas.avro.types import AvroType, avro_logical_type
+from logctl.schemas.avro.types import NO_DEFAULT, AvroType, avro_logical_type
 from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
 from logctl.services.sql.model.continuous.plan import SqlColumn
-from logctl.services.sql.model.formats.column_types import ColumnType
+from logctl.services.sql.model.formats.column_types import INTEGER_BITS, TEMPORAL, ColumnType
 from logctl.services.sql.model.schemas import FieldPath
 
 DECLARED_TYPES: Final = {
@@ -26,6 +27,10 @@ ADHOC_TYPES: Final = {"BLOB": ColumnType("VARCHAR"), "TIMESTAMPTZ": ColumnType("
 
 CONNECT_DECIMAL: Final = "org.apache.kafka.connect.data.Decimal"
 
+_CONNECT_TIMES: Final = {f"org.apache.kafka.connect.data.{kind.title()}": kind for kind in TEMPORAL}
+_UNKNOWN_PRECISION: Final = (None, 64, "64")
+"""Connect's converters write 64 for a decimal without a precision."""
+_MAP_KEYS: Final = ("VARCHAR", "BOOLEAN", "INTEGER", "BIGINT")
 _JSON: Final = ColumnType("JSON")
 _TYPES_MAX: Final = 10_000
 _DEPTH_MAX: Final = 12
@@ -64,12 +69,29 @@ def with_text_at(column_type: ColumnType, paths: Collection[FieldPath]) -> Colum
     return column_type._replace(members=tuple(members))
 
 
+def with_time_numbers(avro: AvroType, declared: ColumnType) -> AvroType:
+    """Return the schema without the logical types of the dates and times that are declared as integers."""
+    if declared.kind in INTEGER_BITS and avro_logical_type(avro) in TEMPORAL:
+        return replace(avro, properties={})
+    if avro.kind == "record" and declared.kind == "STRUCT":
+        members = {name.lower(): member for name, member in declared.fields()}
+        types = [with_time_numbers(field.type, members.get(field.name.lower(), _JSON)) for field in avro.fields]
+        return replace(avro, fields=[replace(field, type=of) for field, of in zip(avro.fields, types, strict=True)])
+    if avro.kind == "array" and declared.kind == "MAP":
+        declared = ColumnType("ARRAY", (ColumnType("STRUCT", declared.members, ("value",)),))
+    if avro.kind == "union" or avro.kind == declared.kind.lower():
+        inner = declared if avro.kind == "union" else next(iter(declared.members), _JSON)
+        return replace(avro, members=tuple(with_time_numbers(member, inner) for member in avro.members))
+    return avro
+
+
 class SchemaTypes:
     """For one schema. A named type may be used many times, so the number of types that are spelled out is limited.
 
-    `outer`: the types that enclose this one."""
+    `as_connect`: with the types that Kafka Connect's converters give. `outer`: the types that enclose this one."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, as_connect: bool = False) -> None:
+        self._as_connect = as_connect
         self._left = _TYPES_MAX
 
     def of_avro(self, avro: AvroType, outer: tuple[Any, ...] = ()) -> ColumnType:
@@ -77,12 +99,15 @@ class SchemaTypes:
         if self._is_cut(avro, outer):
             return _JSON
         if logical == "DECIMAL":
-            return _decimal(avro.properties["precision"], avro.properties.get("scale", 0))
+            return self._decimal(avro.properties["precision"], avro.properties.get("scale", 0))
         if avro.kind == "union":
             branches = [branch for branch in avro.members if branch.kind != "null"]
             return self.of_avro(branches[0], outer) if len(branches) == 1 else _JSON
         if avro.kind == "record":
-            return _struct(((field.name, self.of_avro(field.type, inner)) for field in avro.fields), outer)
+            struct = _struct(((field.name, self.of_avro(field.type, inner)) for field in avro.fields), outer)
+            return _with_avro_defaults(struct, avro)
+        if avro.kind == "array" and _is_avro_entry(avro.members[0]):
+            return self._of_entries(self.of_avro(avro.members[0], inner))
         if avro.kind in ("array", "map"):
             return ColumnType(avro.kind.upper(), (self.of_avro(avro.members[0], inner),))
         return ColumnType(logical or _AVRO.get(avro.kind) or ("BLOB" if avro.kind in ("bytes", "fixed") else "VARCHAR"))
@@ -97,7 +122,20 @@ class SchemaTypes:
         if is_map(field):
             return ColumnType("MAP", (self._of_item(field.message_type.fields_by_name["value"], outer),))
         item = self._of_item(field, outer)
+        entry = field.message_type if is_repeated(field) else None
+        if entry is not None and entry.name.endswith("Entry") and not any(map(is_repeated, entry.fields)):
+            return self._of_entries(item)
         return ColumnType("ARRAY", (item,)) if is_repeated(field) else item
+
+    def _of_entries(self, entry: ColumnType) -> ColumnType:
+        """`entry`: the type of the items of an array that may be a map in Connect's form."""
+        if self._as_connect and entry.names == ("key", "value") and entry.members[0].kind in _MAP_KEYS:
+            return ColumnType("MAP", entry.members[1:], has_connect_form=True)
+        return ColumnType("ARRAY", (entry,))
+
+    def _decimal(self, precision: Any, scale: Any) -> ColumnType:
+        """A decimal of Connect that has no precision gets the most digits of DuckDB."""
+        return _decimal(38 if self._as_connect and precision in _UNKNOWN_PRECISION else precision, scale)
 
     def _of_item(self, field: Any, outer: tuple[Any, ...]) -> ColumnType:
         message = field.message_type
@@ -108,7 +146,8 @@ class SchemaTypes:
             return ColumnType(_MESSAGES[message.full_name])
         if message.full_name == DECIMAL_MESSAGE:
             parameters = _field_parameters(field)
-            return _decimal(parameters.get("precision"), parameters.get("scale", 0))
+            decimal = self._decimal if "scale" in parameters else _decimal
+            return decimal(parameters.get("precision"), parameters.get("scale", 0))
         if message.file.name == WRAPPERS_FILE:
             return self._of_item(message.fields_by_name["value"], outer)
         return _JSON if message.file.package == "google.protobuf" else self.of_message(message, outer)
@@ -123,14 +162,22 @@ class SchemaTypes:
         notes = {key: value for part in parts if isinstance(part.source, dict) for key, value in part.source.items()}
         properties = {name: field for part in parts for name, field in part.named("properties").items()}
         if properties and "object" in kinds and (kinds == {"object"} or "type" not in notes):
-            return _struct(((name, self.of_json_schema(field, inner)) for name, field in properties.items()), outer)
+            fields = sorted(properties.items(), key=_connect_index) if self._as_connect else properties.items()
+            return _struct(((name, self.of_json_schema(field, inner)) for name, field in fields), outer)
         for part in parts:
             choices = (*part.named("oneOf").values(), *part.named("anyOf").values())
             if len(others := [choice for choice in choices if choice.types != {"null"}]) == 1:
                 return self.of_json_schema(others[0], inner if outer else (), choices_taken + 1)
             for kind, keyword, name in (("array", "items", "ARRAY"), ("object", "additionalProperties", "MAP")):
                 if kinds == {kind} and part.one(keyword) and not part.named("prefixItems"):
-                    return ColumnType(name, (self.of_json_schema(part.one(keyword), inner),))
+                    item = self.of_json_schema(part.one(keyword), inner)
+                    is_map = kind == "array" and notes.get("connect.type") == "map"
+                    return self._of_entries(item) if is_map else ColumnType(name, (item,))
+        title, parameters = str(notes.get("title")), notes.get("connect.parameters")
+        if kinds == {"integer"} and title in _CONNECT_TIMES and self._as_connect:
+            return ColumnType(_CONNECT_TIMES[title], has_connect_form=True)
+        if kinds == {"integer", "fraction"} and title == CONNECT_DECIMAL and isinstance(parameters, dict):
+            return self._decimal(parameters.get("connect.decimal.precision"), parameters.get("scale"))
         return _json_scalar(kinds, notes)
 
     def _is_cut(self, node: object, outer: tuple[Any, ...]) -> bool:
@@ -144,6 +191,25 @@ def _struct(fields: Iterable[tuple[str, ColumnType]], outer: tuple[Any, ...]) ->
     if outer and (not members or "" in members or len({name.lower() for name in members}) < len(members)):
         return _JSON
     return ColumnType("STRUCT", tuple(members.values()), tuple(members))
+
+
+def _is_avro_entry(avro: AvroType) -> bool:
+    return (
+        avro.properties.get("connect.internal.type") == "MapEntry" or avro.name == "io.confluent.connect.avro.MapEntry"
+    )
+
+
+def _with_avro_defaults(struct: ColumnType, record: AvroType) -> ColumnType:
+    fields = [field for field in record.fields if field.default is NO_DEFAULT]
+    nullable = [field.name for field in fields if any(branch.kind == "null" for branch in field.type.members)]
+    required = tuple(field.name for field in fields if field.name not in nullable)
+    return struct._replace(required=required, null_filled=tuple(nullable))
+
+
+def _connect_index(field: tuple[str, Any]) -> int:
+    """Return the position that Connect has noted for a property. Properties without a position come last."""
+    index = field[1].source.get("connect.index") if isinstance(field[1].source, dict) else None
+    return index if type(index) is int else _TYPES_MAX
 
 
 def _decimal(precision: Any, scale: Any) -> ColumnType:
@@ -180,9 +246,6 @@ def _json_scalar(kinds: frozenset[str], notes: Mapping[str, Any]) -> ColumnType:
     if kinds == {"integer"}:
         return ColumnType("INTEGER" if notes.get("connect.type") in ("int8", "int16", "int32") else "BIGINT")
     if kinds == {"integer", "fraction"}:
-        parameters = notes.get("connect.parameters")
-        if notes.get("title") == CONNECT_DECIMAL and isinstance(parameters, dict):
-            return _decimal(parameters.get("connect.decimal.precision"), parameters.get("scale"))
         return ColumnType("DOUBLE")
     if kinds == {"string"}:
         is_binary = notes.get("contentEncoding") == "base64" or notes.get("connect.type") == "bytes"

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 
 if TYPE_CHECKING:
+    from logctl.services.sql.model.formats.column_types import ColumnType
+    from logctl.services.sql.model.formats.rules import RecordPart
     from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 FieldPath = tuple[str, ...]
@@ -44,11 +46,19 @@ class SqlSchemas(Protocol):
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
         """The format and the fields of the latest version; None if there is no such subject."""
 
+    def declared_type(self, part: RecordPart) -> tuple[DataFormat, ColumnType] | None:
+        """Return the format and the type of the schema that the part's options name, or else of its subject's latest
+        version; None if there is no such subject."""
+
     def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
         """Return the chunk with the schema ids of its `id_headers` in front of these parts, as `to_json` needs them."""
 
-    def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
-        """Decode each payload that starts with a schema id. Other payloads stay as they are."""
+    def to_json(self, payloads: BinaryColumn, declared: ColumnType | None = None) -> DecodedColumn:
+        """Decode each payload that starts with a schema id. Other payloads stay as they are. A date or time
+        of Avro is a number where `declared`, the type of a payload, has an integer."""
 
-    def encoder(self, subject: str, data_format: DataFormat, columns: Sequence[SqlColumn]) -> Callable[[str], bytes]:
+    def check_schema_id(self, part: RecordPart) -> None:
+        """Raise UsageError unless the part's columns can be written in the schema of its `schema_id`."""
+
+    def encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         """Register a schema for the columns. The function turns DuckDB's `to_json` of a row into a payload."""

@@ -114,7 +114,7 @@ class QueryInputs:
         """The inputs that move the watermark."""
         self._derived_offsets = checkpoint.derived_offsets
         spans = {partition: (offset, None) for partition, offset in offsets.items()}
-        self._reader = ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)
+        self._reader = ChunkReader(cluster, spans, with_headers=plan.reads_headers, timeout_s=TIMEOUT_S)
         self._step_bytes = min(_FIRST_STEP_BYTES, limits.step_bytes)
         self._offsets = dict(offsets)
         """Behind the records that were handed out."""

@@ -82,7 +82,7 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
     [
         (b'{"a": 1', "the record value is not JSON"),
         (b"", "the record value is not JSON"),
-        (b"null", "the record value is not a JSON object"),
+        (b"true", "the record value is not a JSON object"),
         (b'{"b": "\xff"}', "the record value is not UTF-8"),
         (b"[" * 100_000, "the record value is nested too deeply"),
         (

@@ -10,6 +10,7 @@ import pytest
 from support.fakes.ksql import RELATIONS, declare, plan, sink_columns
 
 from logctl.common.errors import UsageError
+from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.ksql.parsing import parse_statement
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation
@@ -71,7 +72,7 @@ def test_a_sink_inherits_formats_and_window_but_not_the_timestamp_column():
     source = declare("CREATE STREAM s (a INT, t BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', TIMESTAMP='t')")
     text = "CREATE TABLE x AS SELECT a, MAX(t) t FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY a"
     sink = plan(text, {"S": source}).sink
-    assert sink._replace(columns=()) == ("X", "TABLE", "X", (), "KAFKA", "AVRO", None, None, HOUR_MS)
+    assert sink._replace(columns=()) == SqlRelation("X", "TABLE", "X", (), "KAFKA", "AVRO", None, None, HOUR_MS)
 
 
 @pytest.mark.parametrize("keys", ["paid", "id, amount"])

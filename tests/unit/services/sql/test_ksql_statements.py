@@ -11,6 +11,7 @@ from support.fakes.ksql import RELATIONS, declare
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.formats.column_types import row_type
 from logctl.services.sql.model.ksql import statements as s
 from logctl.services.sql.model.ksql.parsing import MAX_STATEMENT_CHARACTERS, parse_statement
 from logctl.services.sql.model.ksql.values import values_query
@@ -84,7 +85,7 @@ def test_a_statement_is_parsed(text, expected):
         ("CREATE STREAM s (a MAP<INT, INT>)", "keys other than STRING"),
         ("CREATE STREAM s (a STRUCT<x INT, `x` INT>)", "two fields named x"),
         ("CREATE STREAM s (a INT PRIMARY KEY)", "with KEY in a stream"),
-        ("CREATE STREAM s (a BYTES HEADER('h'))", "HEADER on a column"),
+        ("CREATE STREAM s (a INT HEADER('h'))", "must have the type BYTES"),
         ("CREATE STREAM s (from INT)", "found from"),
         ("CREATE STREAM s (a INT) AS SELECT * FROM t", "no list of columns"),
         ("CREATE STREAM s (a " + "ARRAY<" * 500, "nests more than"),
@@ -121,7 +122,9 @@ def test_a_declaration_puts_keys_first_and_keeps_the_case_of_quoted_names():
 
 
 class Subjects(dict):
-    columns_of_subject = dict.get
+    def declared_type(self, part):
+        schema = self.get(part.subject)
+        return schema and (schema[0], row_type(schema[1]).members[0] if part.name == "key" else row_type(schema[1]))
 
 
 def test_columns_that_the_statement_leaves_out_come_from_the_registry_in_upper_case():

@@ -34,7 +34,7 @@ AggregateFunction = Literal[
 ]  # fmt: skip
 TABLE_AGGREGATES: Final[tuple[str, ...]] = get_args(TableAggregate)
 """The aggregates that can retract a value."""
-DataFormat = Literal["NONE", "KAFKA", "JSON", "DELIMITED", "JSON_SR", "AVRO", "PROTOBUF"]
+DataFormat = Literal["NONE", "KAFKA", "JSON", "DELIMITED", "JSON_SR", "AVRO", "PROTOBUF", "PROTOBUF_NOSR"]
 NullableForm = Literal["OPTIONAL", "WRAPPER"]
 
 
@@ -93,6 +93,11 @@ class SqlRelation(NamedTuple):
     @property
     def value_columns(self) -> tuple[SqlColumn, ...]:
         return tuple(column for column in self.columns if not column.is_key)
+
+    def without_value(self) -> SqlRelation:
+        """Return the relation that reads and writes only the keys."""
+        no_value = self._replace(value_format="NONE", value_options=FormatOptions(), timestamp_column=None)
+        return no_value._replace(columns=self.key_columns, header_columns=())
 
 
 class SqlExpression(NamedTuple):
@@ -163,6 +168,10 @@ class QueryPlan(NamedTuple):
     @property
     def inputs(self) -> tuple[SqlRelation, ...]:
         return (self.source, *(join.right for join in self.joins))
+
+    @property
+    def reads_headers(self) -> bool:
+        return any(relation.header_columns for relation in self.inputs)
 
     @property
     def sides(self) -> dict[str, SqlRelation]:

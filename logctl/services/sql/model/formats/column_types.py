@@ -17,13 +17,20 @@ _TOKEN: Final = re.compile(r'"(?:[^"]|"")*"|\w+|\[\]|\S')
 
 class ColumnType(NamedTuple):
     """`kind`: a scalar's name, DECIMAL, ARRAY, MAP or STRUCT. `members`: the type of an array's items or of a map's
-    values, or the types of the fields in `names`."""
+    values, or the types of the fields in `names`.
+
+    The other fields describe a registered schema. `has_connect_form`: as Kafka Connect has them, a MAP is an array of
+    records with `key` and `value`, and a date or time is a number. `required`: the fields that need a value.
+    `null_filled`: the other fields without a default."""
 
     kind: str
     members: tuple[ColumnType, ...] = ()
     names: tuple[str, ...] = ()
     precision: int = 0
     scale: int = 0
+    has_connect_form: bool = False
+    required: tuple[str, ...] = ()
+    null_filled: tuple[str, ...] = ()
 
     @property
     def is_nested(self) -> bool:
@@ -49,6 +56,12 @@ def row_type(columns: Sequence[SqlColumn]) -> ColumnType:
     """A STRUCT with a field for each column."""
     types = tuple(parse_type(column.type) for column in columns)
     return ColumnType("STRUCT", types, tuple(column.name for column in columns))
+
+
+def with_map_entries(column_type: ColumnType) -> ColumnType:
+    """Return the type with each map in Connect's form."""
+    members = tuple(map(with_map_entries, column_type.members))
+    return column_type._replace(members=members, has_connect_form=column_type.kind == "MAP")
 
 
 def parse_type(text: str) -> ColumnType:

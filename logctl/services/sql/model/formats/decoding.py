@@ -13,13 +13,20 @@ import duckdb
 import numpy as np
 
 from logctl.services.sql.model.arrow import ChunkTable
-from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn, SqlRelation
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import StatementCache, quote_name, quote_text
 from logctl.services.sql.model.formats import json_reading
-from logctl.services.sql.model.formats.column_types import row_type
+from logctl.services.sql.model.formats.column_types import row_type, with_map_entries
 from logctl.services.sql.model.formats.json_rewriting import DocumentRewriter
-from logctl.services.sql.model.formats.payloads import to_objects, with_rows
-from logctl.services.sql.model.formats.rules import KAFKA_BYTES, SCHEMA_FORMATS, WINDOW_BYTES, check_formats
+from logctl.services.sql.model.formats.payloads import header_objects, to_objects, with_rows
+from logctl.services.sql.model.formats.rules import (
+    KAFKA_BYTES,
+    SCHEMA_FORMATS,
+    WINDOW_BYTES,
+    RecordPart,
+    check_formats,
+    record_parts,
+)
 from logctl.services.sql.model.formats.time_patterns import strptime_pattern
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
@@ -51,16 +58,17 @@ class _MarkedRow(NamedTuple):
 class _PayloadReader:
     """The key columns or the value columns, and their payloads in the chunks of the current call."""
 
-    def __init__(self, part: str, columns: Sequence[SqlColumn], data_format: DataFormat, mask: str | None) -> None:
+    def __init__(self, stored: RecordPart, mask: str | None) -> None:
+        part, columns = stored.name, stored.columns
         self.part = part
         self.columns = columns
         self.fault = _BAD_KEY if part == "key" else _BAD_VALUE
-        self.has_documents = bool(columns) and data_format != "KAFKA"
+        self.has_documents = bool(columns) and stored.format != "KAFKA"
         self.payloads: list[BinaryColumn] = []
         self._errors: list[dict[int, str]] = []
         self._expects_invalid = False
-        self._format = data_format
-        self._struct = row_type(columns)
+        self._stored = stored
+        self._struct = row_type(columns) if stored.format == "JSON" else with_map_entries(row_type(columns))
         self._rewriter = DocumentRewriter(self._struct, mask)
         self._mask = mask
         self._payload, self._text, self._fields = f"_{part}_payload", f"_{part}_text", f"_{part}_fields"
@@ -69,7 +77,7 @@ class _PayloadReader:
         had_errors = any(self._errors)
         self.payloads, self._errors = payloads, [{} for _ in payloads]
         if self.has_documents:
-            decoded = [to_objects(column, self.columns, self._format, schemas) for column in payloads]
+            decoded = [to_objects(column, self._stored, schemas) for column in payloads]
             self.payloads = [documents for documents, _ in decoded]
             self._errors = [errors for _, errors in decoded]
             self._expects_invalid = had_errors or any(self._errors)
@@ -178,8 +186,10 @@ class RowDecoder:
         self._relation = relation
         self._statements = StatementCache()
         self._schemas = schemas
-        self._key = _PayloadReader("key", relation.key_columns, relation.key_format, mask)
-        self._value = _PayloadReader("value", relation.value_columns, relation.value_format, mask)
+        key, value = record_parts(relation)
+        self._key, self._value = _PayloadReader(key, mask), _PayloadReader(value, mask)
+        headers = relation.value_columns[len(value.columns) :]
+        self._headers = _PayloadReader(RecordPart("headers", relation.topic, headers, "JSON"), None)
         self._time_sql = self._row_time()
 
     def decode(
@@ -198,6 +208,7 @@ class RowDecoder:
         try:
             self._key.load(keys, self._schemas)
             self._value.load([chunk.values for chunk in prefixed], self._schemas)
+            self._headers.load([self._header_objects(chunk) for chunk in chunks if self._headers.columns], None)
             marked = self._run(database, chunks, table, is_rewritten=False)
             records = sum(chunk.rows for chunk in chunks)
             if marked and sum(reader.learn(marked, records) for reader in readers):
@@ -212,7 +223,11 @@ class RowDecoder:
             partition, offset = int(chunks[chunk].partitions[row]), int(chunks[chunk].offsets[row])
             return UnreadableRecords(len(marked), partition, offset, self._reason(marked[0]))
         finally:
-            self._key.payloads = self._value.payloads = []
+            self._key.payloads = self._value.payloads = self._headers.payloads = []
+
+    def _header_objects(self, chunk: RecordChunk) -> BinaryColumn:
+        assert chunk.headers is not None, "the reader must ask for headers"
+        return header_objects(chunk.headers, self._relation.header_columns)
 
     def _with_ids(self, chunk: RecordChunk) -> RecordChunk:
         formats = {"key": self._relation.key_format, "value": self._relation.value_format}
@@ -230,6 +245,9 @@ class RowDecoder:
             inputs["_keys"] = [c._replace(keys=k) for c, k in zip(chunks, self._key.payloads, strict=True)]
             source = "SELECT r.*, k._key AS _key_payload, r._value AS _value_payload FROM _records r"
             source += " POSITIONAL JOIN (SELECT _key FROM _keys) k"
+        if self._headers.columns:
+            inputs["_headers"] = [c._replace(keys=h) for c, h in zip(chunks, self._headers.payloads, strict=True)]
+            source = f"FROM ({source}) POSITIONAL JOIN (SELECT _key AS _headers_payload FROM _headers)"
         for name, content in inputs.items():
             database.register(name, ChunkTable(content))
         execute, select = self._statements.execute, self._select(source, is_rewritten=is_rewritten)
@@ -258,13 +276,13 @@ class RowDecoder:
             times.append(f"CASE WHEN {start} BETWEEN -{_TIME_MAX_MS} AND {_TIME_MAX_MS} THEN {start} END AS _start")
             outputs.append(f"_start AS WINDOWSTART, _start + {size_ms} AS WINDOWEND")
             faults.append(f"CASE WHEN _start IS NULL THEN {_BAD_WINDOW} ELSE 0 END")
-        texts, fields = key.text_sql() + value.text_sql(), key.fields_sql() + value.fields_sql()
-        for stage in (texts, fields, key.columns_sql() + value.columns_sql(), times):
+        steps = (_PayloadReader.text_sql, _PayloadReader.fields_sql, _PayloadReader.columns_sql)
+        for stage in (*([*step(key), *step(value), *step(self._headers)] for step in steps), times):
             source = f"SELECT {', '.join(['*', *stage])} FROM ({source})"
         return f"SELECT {', '.join(outputs)}, CAST({' + '.join(faults)} AS TINYINT) AS {_FAULTS} FROM ({source})"
 
     def _alias(self, column: SqlColumn) -> str:
-        return (self._key if column.is_key else self._value).alias(column)
+        return next(each for each in (self._key, self._value, self._headers) if column in each.columns).alias(column)
 
     def _row_time(self) -> str:
         """A tombstone has no value to take its time from."""

@@ -2,35 +2,52 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Callable
+from typing import Any, Final
 
 import duckdb
 
 from logctl.client.partitioner import partition_for
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn, SqlRelation
+from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import quote_name, quote_text
 from logctl.services.sql.model.formats.column_types import TEMPORAL, ColumnType, row_type
 from logctl.services.sql.model.formats.payloads import required_schemas
-from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, WINDOW_BYTES, check_writable, is_unwrapped
+from logctl.services.sql.model.formats.rules import (
+    SCHEMA_FORMATS,
+    WINDOW_BYTES,
+    RecordPart,
+    check_writable,
+    record_parts,
+)
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.records import NewRecord
+
+_FROM_JSON: Final = (*SCHEMA_FORMATS, "PROTOBUF_NOSR")
+"""The formats whose payloads are made from the JSON text of a row."""
 
 
 class RowEncoder:
     """Raises UsageError if the formats cannot hold the columns. The formats of a schema registry register their
-    schemas with the first record."""
+    schemas with the first record. `has_key_flag`: the rows have a column `_has_key`, which is false for a record
+    without a key."""
 
-    def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None) -> None:
+    def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None, *, has_key_flag: bool = False) -> None:
         check_writable(relation)
         self._relation = relation
         self._schemas = schemas
         self._encoders: dict[str, Callable[[str], bytes]] = {}
-        key = _payload(relation.key_columns, relation.key_format) if relation.key_columns else "NULL"
-        if len(relation.key_columns) == 1:
-            key = f"CASE WHEN {quote_name(relation.key_columns[0].name)} IS NOT NULL THEN {key} END"
-        value = f"CASE WHEN _is_tombstone THEN NULL ELSE {_payload(relation.value_columns, relation.value_format)} END"
+        self._key, self._value = record_parts(relation)
+        key = _payload(self._key) if self._key.columns else "NULL"
+        if len(self._key.columns) == 1:
+            key = f"CASE WHEN {quote_name(self._key.columns[0].name)} IS NOT NULL THEN {key} END"
+        elif has_key_flag:
+            key = f"CASE WHEN _has_key THEN {key} END"
+        is_null = "_is_tombstone"
+        if self._value.is_unwrapped:
+            is_null += f" OR {quote_name(self._value.columns[0].name)} IS NULL"
+        value = f"CASE WHEN {is_null} THEN NULL ELSE {_payload(self._value)} END"
         window = "NULL" if relation.window_size_ms is None else _kafka_payload("CAST(WINDOWSTART AS BIGINT)", "BIGINT")
         columns = ((quote_name(column.name), column.type) for column in relation.columns)
         typed = ", ".join(f"CAST({name} AS {column_type}) AS {name}" for name, column_type in columns)
@@ -46,20 +63,25 @@ class RowEncoder:
         if not rows:
             return []
         keys, values, windows, times = zip(*rows, strict=True)
-        keys = self._with_schema(keys, "key", relation.key_columns, relation.key_format)
-        values = self._with_schema(values, "value", relation.value_columns, relation.value_format)
+        keys = self._with_schema(keys, self._key)
+        values = self._with_schema(values, self._value)
         if relation.window_size_ms is not None:
             keys = tuple((key or b"") + window for key, window in zip(keys, windows, strict=True))
         return [NewRecord(key, value, (), time) for key, value, time in zip(keys, values, times, strict=True)]
 
-    def _with_schema(
-        self, payloads: tuple[Any, ...], part: str, columns: Sequence[SqlColumn], data_format: DataFormat
-    ) -> tuple[Any, ...]:
-        if data_format not in SCHEMA_FORMATS or not any(payloads):
+    def _encoder(self, part: RecordPart) -> Callable[[str], bytes]:
+        if part.format in SCHEMA_FORMATS:
+            return required_schemas(self._schemas, part.format).encoder(part)
+        from logctl.services.sql.model.formats.plain_protobuf import plain_messages
+
+        return plain_messages(part).encode
+
+    def _with_schema(self, payloads: tuple[Any, ...], stored: RecordPart) -> tuple[Any, ...]:
+        part, data_format = stored.name, stored.format
+        if data_format not in _FROM_JSON or not any(payloads):
             return payloads
         if part not in self._encoders:
-            schemas = required_schemas(self._schemas, data_format)
-            self._encoders[part] = schemas.encoder(f"{self._relation.topic}-{part}", data_format, columns)
+            self._encoders[part] = self._encoder(stored)
         encode = self._encoders[part]
         try:
             return tuple(None if document is None else encode(document) for document in payloads)
@@ -79,21 +101,22 @@ def topic_partition(relation: SqlRelation, key: bytes | None, count: int) -> int
     return partition_for(key if relation.window_size_ms is None else key[:-WINDOW_BYTES], count)
 
 
-def _payload(columns: Sequence[SqlColumn], data_format: DataFormat) -> str:
-    """A BLOB; for the formats of a schema registry, the text of a JSON object."""
-    fields = [(quote_name(name), member) for name, member in row_type(columns).fields()]
-    has_schema = data_format in SCHEMA_FORMATS
+def _payload(part: RecordPart) -> str:
+    """A BLOB; for the formats with a schema, the text of a JSON object."""
+    fields = [(quote_name(name), member) for name, member in row_type(part.columns).fields()]
+    data_format, has_schema = part.format, part.format in _FROM_JSON
     if not fields:
         return "'{}'" if has_schema else "'{}'::BLOB" if data_format == "JSON" else "''::BLOB"
     if data_format == "KAFKA":
         return _kafka_payload(fields[0][0], fields[0][1].kind)
     if data_format == "DELIMITED":
-        return "encode(" + " || ',' || ".join(f"coalesce({_delimited(*field)}, '')" for field in fields) + ")"
+        texts = (_delimited(name, member, part, is_first=not n) for n, (name, member) in enumerate(fields))
+        return "encode(" + f" || {quote_text(part.options.delimiter or ',')} || ".join(texts) + ")"
     values = [(name, _json_value(name, member, has_schema, 0)) for name, member in fields]
     document = f"struct_pack({', '.join(f'{name} := {value}' for name, value in values)})"
     if has_schema:
         return f"CAST(to_json({document}) AS VARCHAR)"
-    return f"encode(to_json({values[0][1] if is_unwrapped(columns, data_format) else document}))"
+    return f"encode(to_json({values[0][1] if part.is_unwrapped else document}))"
 
 
 def _kafka_payload(value: str, kind: str) -> str:
@@ -127,12 +150,23 @@ def _json_value(value: str, column_type: ColumnType, has_iso_times: bool, depth:
     return f"to_base64({value})" if kind == "BLOB" else value
 
 
-def _delimited(value: str, column_type: ColumnType) -> str:
+def _delimited(value: str, column_type: ColumnType, part: RecordPart, *, is_first: bool) -> str:
+    """A field of a line. The quotes are those of Java's Commons CSV, so that equal keys have ksqlDB's bytes. Empty text
+    is always in quotes, which tells it from a null."""
+    pattern = rf'^$|["\x{{{ord(part.options.delimiter or ","):x}}}\r\n]'
+    if part.version == FIRST_VERSION:
+        pattern += r"|^\x{FEFF}"
+    else:
+        pattern += r"|[\x00- ]$|" + ("^[^0-9A-Za-z]" if is_first else r"^[\x00-#]")
+    text = _field_text(value, column_type)
+    quoted = f"""'"' || replace({text}, '"', '""') || '"'"""
+    return f"coalesce(CASE WHEN regexp_matches({text}, {quote_text(pattern)}) THEN {quoted} ELSE {text} END, '')"
+
+
+def _field_text(value: str, column_type: ColumnType) -> str:
     kind = column_type.kind
     if kind in ("VARCHAR", "BLOB"):
-        text = value if kind == "VARCHAR" else f"to_base64({value})"
-        quoted = f"""'"' || replace({text}, '"', '""') || '"'"""
-        return rf"""CASE WHEN regexp_matches({text}, '^$|[",\r\n]|^\x{{FEFF}}') THEN {quoted} ELSE {text} END"""
+        return value if kind == "VARCHAR" else f"to_base64({value})"
     if kind == "DOUBLE":
         return f"CASE WHEN isfinite({value}) THEN CAST({value} AS VARCHAR) ELSE {_not_finite(value)} END"
     if kind in TEMPORAL:

@@ -106,10 +106,21 @@ def _parts(
         return f"""json_transform({text}, '["{_text_type(member)}"]')""", [(item, member, path)]
     if nested.kind == "MAP":
         entries = f"""map_entries(json_transform({text}, '"MAP(VARCHAR, {_text_type(member)})"'))"""
+        if nested.has_connect_form:
+            entries = (
+                f"CASE WHEN starts_with({text}, '[') THEN {_listed_entries(text, member, item)} ELSE {entries} END"
+            )
         return entries, [(f"struct_extract({item}, 'value')", member, path)]
     fields = zip(field_texts(item, nested), nested.fields(), strict=True)
     texts = [(field, of, (*path, name)) for field, (name, of) in fields]
     return f"[{extracted_fields(text, nested, spellings, path)}]", texts
+
+
+def _listed_entries(text: str, member: ColumnType, item: str) -> str:
+    """The entries of a map in Connect's form; NULL if a key is missing or repeated."""
+    entries = f"""json_transform({text}, '[{{"key": "VARCHAR", "value": "{_text_type(member)}"}}]')"""
+    keys = f"list_transform({item}s, lambda {item}: struct_extract({item}, 'key'))"
+    return f"list_filter([{entries}], lambda {item}s: list_unique({keys}) = len({item}s))[1]"
 
 
 def _text_type(column_type: ColumnType) -> str:

@@ -78,6 +78,8 @@ class DocumentRewriter:
                 (self.spellings.get((*path, name), name), self._plain(_field(value, name)[1], member, (*path, name)))
                 for name, member in column_type.fields()
             )
+        if kind == "MAP" and type(value) is list and column_type.has_connect_form:
+            value = _from_entries(value, path)
         if kind == "MAP" and isinstance(value, _Members):
             if len(dict(value)) < len(value):
                 raise ValueError(f"has a map with a repeated key in the field {'.'.join(path)}")
@@ -92,6 +94,8 @@ class DocumentRewriter:
             with suppress(ValueError, OverflowError, InvalidOperation):
                 return _quoted(_scalar(str(value), column_type))
         field = ".".join(path)
+        if kind == "DECIMAL" and isinstance(value, str) and _NUMBER.fullmatch(value):
+            raise ValueError(f"has a decimal in the field {field} that is too long for the type {column_type}")
         raise ValueError(f"has {_kind(value)} in the field {field}, which does not fit the declared type {column_type}")
 
 
@@ -127,6 +131,17 @@ def _field(members: _Members, name: str) -> tuple[str | None, Any]:
     return found or (None, None)
 
 
+def _from_entries(entries: list[Any], path: FieldPath) -> _Members:
+    """Return the map of Connect's entries. As in Connect, the last entry of a key counts."""
+    members = {}
+    for entry in entries:
+        key = _field(entry, "key")[1] if isinstance(entry, _Members) else None
+        if not isinstance(key, str | bool):
+            raise ValueError(f"has a map entry without a key in the field {'.'.join(path)}")
+        members[_quoted(key) if isinstance(key, bool) else key] = _field(entry, "value")[1]
+    return _Members(members.items())
+
+
 def _note_spellings(value: Any, column_type: ColumnType, path: FieldPath, found: dict[FieldPath, str]) -> None:
     if column_type.kind == "STRUCT" and isinstance(value, _Members):
         for name, member in column_type.fields():
@@ -135,6 +150,8 @@ def _note_spellings(value: Any, column_type: ColumnType, path: FieldPath, found:
                 found.setdefault((*path, name), spelled)
                 _note_spellings(item, member, (*path, name), found)
     elif column_type.kind in ("ARRAY", "MAP") and isinstance(value, list):
+        if column_type.has_connect_form and type(value) is list:
+            value = _from_entries(value, path)
         for item in dict(value).values() if isinstance(value, _Members) else value:
             _note_spellings(item, column_type.members[0], path, found)
 

@@ -4,21 +4,26 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from base64 import b64encode
+from collections.abc import Callable, Sequence
+from functools import cache
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
+from logctl.services.sql.model.continuous.plan import DataFormat, HeaderColumn
 from logctl.services.sql.model.formats.json_rewriting import is_json
-from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, is_unwrapped
+from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, SCHEMA_FORMATS, RecordPart
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION
 from logctl.services.sql.model.schemas import DecodedColumn, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn
+from logctl.wire.records import read_header_section
 
 _SCHEMA_ID_BYTES: Final = 5
-_FIELD: Final = re.compile(r'(?:"((?:[^"]|"")*+)"|([^",][^,]*+|))(,|\Z)')
+_FIELD: Final = r'(?:"((?:[^"]|"")*+)"|([^"{0}][^{0}]*+|))({0}|\Z)'
+_NULL: Final = np.frombuffer(b"null", np.uint8)
 _json: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
@@ -28,25 +33,39 @@ def required_schemas(schemas: SqlSchemas | None, data_format: DataFormat) -> Sql
     return schemas
 
 
-def to_objects(
-    payloads: BinaryColumn, columns: Sequence[SqlColumn], data_format: DataFormat, schemas: SqlSchemas | None
-) -> DecodedColumn:
+def to_objects(payloads: BinaryColumn, part: RecordPart, schemas: SqlSchemas | None) -> DecodedColumn:
     """The document of an unreadable payload is neither JSON nor null. Its error completes "the value ..."."""
     errors: dict[int, str] = {}
     documents = payloads
-    if data_format == "DELIMITED":
-        return _from_delimited(payloads, [column.name for column in columns])
-    if data_format in SCHEMA_FORMATS:
-        documents, failed = required_schemas(schemas, data_format).to_json(payloads)
+    if part.format == "DELIMITED":
+        return _converted(payloads, _delimited_reader(part))
+    if part.format == "PROTOBUF_NOSR":
+        documents, errors = _converted(payloads, _message_reader(part))
+    if part.format in SCHEMA_FORMATS:
+        documents, failed = required_schemas(schemas, part.format).to_json(payloads, part.root_type)
         errors = {row: f"cannot be decoded: {reason}" for row, reason in failed.items()}
         for row in np.flatnonzero(payloads.is_present & ~_has_schema_id(payloads)).tolist():
             payload = payloads.data[payloads.bounds[row] : payloads.bounds[row + 1]].tobytes()
             if not is_json(payload):  # a masked payload is JSON
-                errors[row] = f"does not begin with a schema id, as the format {data_format} needs"
+                errors[row] = f"does not begin with a schema id, as the format {part.format} needs"
         documents = documents._replace(is_present=payloads.is_present)
-    if is_unwrapped(columns, data_format):
-        documents = _wrapped(documents, columns[0], data_format, errors)
-    return DecodedColumn(documents, errors)
+    if part.is_unwrapped:
+        return DecodedColumn(_wrapped(documents, part, errors), errors)
+    return DecodedColumn(documents if part.version == FIRST_VERSION else _without_nulls(documents), errors)
+
+
+def header_objects(sections: BinaryColumn, columns: Sequence[HeaderColumn]) -> BinaryColumn:
+    """Return a JSON object with the header columns for each record's header section."""
+
+    @cache
+    def document(section: bytes | None) -> bytes:
+        stored = read_header_section(section) if section else ()
+        headers = [(name, None if value is None else b64encode(value).decode()) for name, value in stored]
+        entries, last = [{"KEY": name, "VALUE": value} for name, value in headers], dict(headers)
+        fields = {name: entries if header is None else last.get(header) for name, header in columns}
+        return _json(fields).encode(errors="replace")
+
+    return BinaryColumn.from_list(list(map(document, sections.to_list())))
 
 
 def with_rows(column: BinaryColumn, replaced: dict[int, bytes]) -> BinaryColumn:
@@ -62,15 +81,23 @@ def _has_schema_id(payloads: BinaryColumn) -> NDArray[np.bool_]:
     return has_id
 
 
-def _wrapped(
-    documents: BinaryColumn, column: SqlColumn, data_format: DataFormat, errors: dict[int, str]
-) -> BinaryColumn:
-    """The schema of a single scalar column may also be a record with that one field."""
-    may_be_record = data_format != "JSON" and (column.type.endswith("]") or not column.type.startswith(("STR", "MAP")))
+def _without_nulls(documents: BinaryColumn) -> BinaryColumn:
+    """The document `null` counts as a missing payload, and so deletes a table's row."""
+    is_null = documents.is_present & (np.diff(documents.bounds) == len(_NULL))
+    if not is_null.any():
+        return documents
+    is_null[is_null] = (documents.data[documents.bounds[:-1][is_null, None] + np.arange(len(_NULL))] == _NULL).all(1)
+    return documents._replace(is_present=documents.is_present & ~is_null)
+
+
+def _wrapped(documents: BinaryColumn, part: RecordPart, errors: dict[int, str]) -> BinaryColumn:
+    """The schema of a single scalar key column may also be a record with that one field."""
+    column = part.columns[0]
+    may_be_record = part.name == "key" and part.format != "JSON" and part.root_type.kind not in ("STRUCT", "MAP")
     prefix = f"{{{_json(column.name)}:".encode()
     rows = documents.to_list()
     for row, document in enumerate(rows):
-        if not document or (may_be_record and document.startswith(b"{") and column.name not in ("ROWKEY", "ROWVAL")):
+        if not document or (may_be_record and document.startswith(b"{") and column.name != ANONYMOUS_KEY):
             continue
         if b"," in document and not is_json(document):  # the text after a comma would become another field
             rows[row] = b""
@@ -80,19 +107,49 @@ def _wrapped(
     return BinaryColumn.from_list(rows)
 
 
-def _from_delimited(payloads: BinaryColumn, names: Sequence[str]) -> DecodedColumn:
+def _converted(payloads: BinaryColumn, to_json: Callable[[bytes], bytes]) -> DecodedColumn:
     errors = {}
     rows = payloads.to_list()
     for row, payload in enumerate(rows):
         if payload is not None:
             try:
-                rows[row] = _json(dict(zip(names, _delimited_fields(payload, len(names)), strict=True))).encode()
+                rows[row] = to_json(payload)
             except ValueError as error:
                 rows[row], errors[row] = b"", str(error)
     return DecodedColumn(BinaryColumn.from_list(rows), errors)
 
 
-def _delimited_fields(payload: bytes, count: int) -> list[str | None]:
+def _message_reader(part: RecordPart) -> Callable[[bytes], bytes]:
+    from logctl.services.sql.model.formats.plain_protobuf import plain_messages
+
+    messages = plain_messages(part)
+
+    def to_json(payload: bytes) -> bytes:
+        if payload.startswith(b"{") and is_json(payload):  # masked by way of a schema file
+            return payload
+        try:
+            return messages.to_json(payload)
+        except ValueError as error:
+            raise ValueError(f"cannot be decoded: {error}") from None
+
+    return to_json
+
+
+def _delimited_reader(part: RecordPart) -> Callable[[bytes], bytes]:
+    names, delimiter = [column.name for column in part.columns], part.options.delimiter or ","
+    pattern = re.compile(_FIELD.format(re.escape(delimiter)))
+    not_text = [column.name for column in part.columns if column.type not in ("VARCHAR", "BLOB")]
+
+    def to_json(payload: bytes) -> bytes:
+        fields = dict(zip(names, _delimited_fields(payload, len(names), delimiter, pattern), strict=True))
+        if b'""' in payload:
+            fields |= {name: None for name in not_text if not fields[name]}
+        return _json(fields).encode()
+
+    return to_json
+
+
+def _delimited_fields(payload: bytes, count: int, delimiter: str, pattern: re.Pattern[str]) -> list[str | None]:
     """RFC 4180. An empty field is null, unless it is in quotes."""
     try:
         text = payload.decode().removeprefix("\ufeff").removesuffix("\n").removesuffix("\r")
@@ -100,14 +157,14 @@ def _delimited_fields(payload: bytes, count: int) -> list[str | None]:
         raise ValueError("is not UTF-8") from None
     fields: list[str | None] = []
     if '"' in text:
-        position, separator = 0, ","
+        position, separator = 0, delimiter
         while separator:
-            if (found := _FIELD.match(text, position)) is None:
+            if (found := pattern.match(text, position)) is None:
                 raise ValueError("has a quote that does not enclose a whole DELIMITED (CSV) field")
             fields.append(found[2] or None if found[1] is None else found[1].replace('""', '"'))
             position, separator = found.end(), found[3]
     else:
-        fields += [field or None for field in text.split(",")]
+        fields += [field or None for field in text.split(delimiter)]
     if len(fields) != count:
         raise ValueError(f"has {len(fields):,} delimited fields instead of the declared {count}")
     return fields

@@ -8,7 +8,7 @@ from typing import Any, Final, cast
 from sqlglot.tokenizer_core import TokenType
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.continuous.plan import RelationKind, SqlColumn
+from logctl.services.sql.model.continuous.plan import HeaderColumn, RelationKind, SqlColumn
 from logctl.services.sql.model.ksql.properties import take_properties
 from logctl.services.sql.model.ksql.refusals import refusal
 from logctl.services.sql.model.ksql.script import is_adhoc, split_statements
@@ -35,6 +35,7 @@ MAX_STATEMENT_CHARACTERS: Final = 250_000
 _STATEMENTS: Final = (
     "SELECT, CREATE, INSERT, SHOW, LIST, DESCRIBE, PRINT, DROP, TERMINATE, PAUSE, RESUME, SET and UNSET"
 )
+_HEADERS_TYPE: Final = 'STRUCT("KEY" VARCHAR, "VALUE" BLOB)[]'
 _CONNECTORS: Final = "Manage connectors with `logctl connector`."
 _REDEFINE: Final = "To change a stream or table, drop it, then create it again."
 _FUNCTIONS: Final = "docs/reference/ksql.md lists the supported SQL functions."
@@ -44,8 +45,6 @@ _UNSUPPORTED: Final = {
     "CREATE OR REPLACE": _REDEFINE,
     "CREATE SOURCE CONNECTOR": _CONNECTORS,
     "CREATE SINK CONNECTOR": _CONNECTORS,
-    "CREATE SOURCE TABLE": "Use CREATE TABLE without SOURCE: every table answers pull queries.",
-    "CREATE SOURCE STREAM": "Use CREATE STREAM without SOURCE.",
     "CREATE TYPE": _TYPES,
     "CREATE VIEW": "Instead of a view, use CREATE STREAM or CREATE TABLE ... AS SELECT.",
     "CREATE MATERIALIZED VIEW": "Instead of a materialized view, use CREATE TABLE ... AS SELECT.",
@@ -147,13 +146,17 @@ class _StatementParser(SelectParser):
 
     def _create(self) -> SqlStatement:
         self.expect("CREATE")
+        is_source = self.take("SOURCE")
         kind = cast(RelationKind, self.expect_any("STREAM", "TABLE"))
         if_not_exists = self.take("IF", "NOT", "EXISTS")
         name = self._relation_name()
-        columns = self.enclosed(lambda: self._column(kind)) if self.word() == "(" else ()
+        headers: list[HeaderColumn] = []
+        columns = self.enclosed(lambda: self._column(kind, headers)) if self.word() == "(" else ()
         properties = take_properties(self)
         if self.word() == "AS" and columns:
             self.fail("CREATE ... AS SELECT takes no list of columns.", "Name the columns in the SELECT with AS.")
+        if self.word() == "AS" and is_source:
+            self.fail(f"A SOURCE {kind} is read-only, so no query can write it.", "Leave out SOURCE.")
         if self.take("AS"):
             return CreateAsSelect(kind, name, properties, self._persistent_select(), if_not_exists)
         if not self.is_at_end:
@@ -162,17 +165,37 @@ class _StatementParser(SelectParser):
             missing = "KAFKA_TOPIC" if properties.topic is None else "VALUE_FORMAT"
             hint = "Name the topic and its value format, as in WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')."
             raise refusal(properties.position, f"CREATE {kind} needs the property {missing}.", hint)
-        return CreateRelation(kind, name, columns, properties, if_not_exists)
+        return CreateRelation(kind, name, columns, properties, if_not_exists, tuple(headers), is_source)
 
-    def _column(self, kind: RelationKind) -> SqlColumn:
+    def _column(self, kind: RelationKind, headers: list[HeaderColumn]) -> SqlColumn:
+        """A header column is also added to `headers`."""
         if (self.word(), self.word(1)) == ("PRIMARY", "KEY"):
             self.fail("PRIMARY KEY as a table constraint is not supported.", "Write PRIMARY KEY after a column's type.")
         name, type_ = self.expect_name("a column name"), self.expect_type()
-        if self.word() in ("HEADER", "HEADERS", "NOT", "DEFAULT"):
+        if self.word() in ("HEADER", "HEADERS"):
+            headers.append(self._header_column(name, type_, headers))
+            return SqlColumn(name, type_)
+        if self.word() in ("NOT", "DEFAULT"):
             self.fail(f"{'NOT NULL' if self.word() == 'NOT' else self.word()} on a column is not supported.")
         if self.word() == ("PRIMARY" if kind == "STREAM" else "KEY"):
             self.fail("Mark a key column with KEY in a stream, and with PRIMARY KEY in a table.")
         return SqlColumn(name, type_, self.take("KEY") or self.take("PRIMARY", "KEY"))
+
+    def _header_column(self, name: str, type_: str, earlier: list[HeaderColumn]) -> HeaderColumn:
+        position, header = self.position, None
+        if not self.take("HEADERS"):
+            self.expect("HEADER", "(")
+            if (header := self.take_string()) is None:
+                self.fail_expecting("the name of a header in single quotes")
+            self.expect(")")
+        if type_ != (_HEADERS_TYPE if header is None else "BLOB"):
+            wanted = "ARRAY<STRUCT<key STRING, value BYTES>>" if header is None else "BYTES"
+            raise refusal(position, f"The header column {name} must have the type {wanted}.")
+        for other in earlier:
+            if header is None or other.header in (None, header):
+                hint = "Declare either one HEADERS column, or one HEADER column for each header."
+                raise refusal(position, f"The columns {other.name} and {name} hold the same header.", hint)
+        return HeaderColumn(name, header)
 
     def _insert(self) -> SqlStatement:
         self.expect("INSERT", "INTO")

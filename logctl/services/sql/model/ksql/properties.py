@@ -7,6 +7,7 @@ from typing import Final, NamedTuple, cast, get_args
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import DataFormat
+from logctl.services.sql.model.ksql.format_properties import FORMAT_PROPERTIES, format_options
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal
 from logctl.services.sql.model.ksql.statements import TextPosition, WithProperties
 from logctl.services.sql.model.ksql.tokens import TokenCursor
@@ -14,17 +15,12 @@ from logctl.services.sql.model.ksql.tokens import TokenCursor
 _SUPPORTED: Final = (
     *("KAFKA_TOPIC", "VALUE_FORMAT", "KEY_FORMAT", "FORMAT", "PARTITIONS", "REPLICAS"),
     *("TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE"),
+    *FORMAT_PROPERTIES,
 )
-_LATEST_SCHEMA: Final = "Omit the column list to use the subject's latest schema in the schema registry."
 _HINTS: Final = {
     "KEY": "Mark the key column in the column list with KEY or PRIMARY KEY.",
     "RETENTION_MS": "Instead of the property RETENTION_MS, set retention.ms on the topic.",
     "CLEANUP_POLICY": "Set the topic's cleanup.policy with `logctl config set`, not in the SQL statement.",
-    "VALUE_DELIMITER": "The format DELIMITED always separates fields with a comma.",
-    "KEY_DELIMITER": "The format DELIMITED always separates fields with a comma.",
-    "WRAP_SINGLE_VALUE": "A record value with one column is always read and written as an object with one field.",
-    "VALUE_SCHEMA_ID": _LATEST_SCHEMA,
-    "KEY_SCHEMA_ID": _LATEST_SCHEMA,
 }
 _MAX_COUNTS: Final = {"PARTITIONS": 2**31 - 1, "REPLICAS": 2**15 - 1}
 
@@ -56,6 +52,8 @@ def take_properties(cursor: TokenCursor) -> WithProperties:
         timestamp_column=_column_name(given["TIMESTAMP"].text) if "TIMESTAMP" in given else None,
         timestamp_format=given["TIMESTAMP_FORMAT"].text if "TIMESTAMP_FORMAT" in given else None,
         window_size_ms=_window_size_ms(given.get("WINDOW_TYPE"), given.get("WINDOW_SIZE")),
+        key_options=format_options(given, "KEY"),
+        value_options=format_options(given, "VALUE"),
         position=position,
     )
 
@@ -77,6 +75,10 @@ def _read_property(cursor: TokenCursor, given: dict[str, _Property]) -> None:
     cursor.expect("=")
     position = cursor.position
     text = cursor.take_string()
+    if text is None and name == "WRAP_SINGLE_VALUE":
+        text = cursor.expect_any("TRUE", "FALSE")
+    if text is None and name.endswith("_SCHEMA_ID"):
+        text = str(cursor.expect_integer("the id of a schema"))
     if text is None:
         if name not in _MAX_COUNTS:
             cursor.fail_expecting(f"the value of {name} in single quotes")

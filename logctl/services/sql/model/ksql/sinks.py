@@ -10,12 +10,14 @@ from logctl.services.sql.model.formats.rules import KAFKA_BYTES
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.casts import cast_sql
 from logctl.services.sql.model.ksql.expression_parser import cast_node
+from logctl.services.sql.model.ksql.format_properties import inherited_options
 from logctl.services.sql.model.ksql.properties import check_topic_name
 from logctl.services.sql.model.ksql.refusals import refusal
-from logctl.services.sql.model.ksql.relations import RESERVED_COLUMNS, check_relation
+from logctl.services.sql.model.ksql.relations import RESERVED_COLUMNS, check_relation, refuse_insert
 from logctl.services.sql.model.ksql.select_list import OutputColumn
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, TextPosition
 from logctl.services.sql.model.ksql.tokens import repeated_name
+from logctl.services.sql.model.ksql.values import is_exact_number
 
 
 class ResultKey(NamedTuple):
@@ -59,12 +61,19 @@ def with_new_sink(
     if len(ordered) == len(key_columns):
         hint = "Select at least one non-key column; AS_VALUE(key) copies a key column into the value."
         raise refusal(position, "The query selects only key columns, but needs at least one value column.", hint)
+    source = plan.source
+    key_format = properties.key_format or _key_format(source.key_format, key_columns)
+    value_format = properties.value_format or source.value_format
     sink = plan.sink._replace(
         name=statement.name,
         topic=properties.topic or statement.name,
         columns=tuple(SqlColumn(name, value.type, n < len(keys)) for n, (name, value, _) in enumerate(ordered)),
-        key_format=properties.key_format or _key_format(plan.source.key_format, key_columns),
-        value_format=properties.value_format or plan.source.value_format,
+        key_format=key_format,
+        value_format=value_format,
+        key_options=inherited_options(properties.key_options, key_format, (source.key_format, source.key_options)),
+        value_options=inherited_options(
+            properties.value_options, value_format, (source.value_format, source.value_options)
+        ),
         timestamp_column=properties.timestamp_column,
         timestamp_format=properties.timestamp_format,
     )
@@ -78,6 +87,7 @@ def with_existing_sink(
     plan: QueryPlan, columns: Sequence[OutputColumn], target: SqlRelation, position: TextPosition
 ) -> QueryPlan:
     """For INSERT INTO. Columns match by name, and a value may be widened to the type of its column."""
+    refuse_insert(target, is_query=True)
     if "TABLE" in (target.kind, plan.sink.kind):
         subject = target.name if target.kind == "TABLE" else "the result of the query"
         raise refusal(position, f"INSERT INTO ... SELECT works on streams, but {subject} is a table.")
@@ -99,7 +109,8 @@ def _fitted(column: OutputColumn, type_: str) -> SqlExpression:
     if value.type == type_:
         return value
     sql = cast_sql(value.sql, value.type, type_)
-    if sql is None or types.common_type(type_, value.type) != type_:
+    is_literal = types.family(type_) == "DECIMAL" and value.tree is not None and is_exact_number(value.tree, type_)
+    if sql is None or not (is_literal or types.common_type(type_, value.type) == type_):
         message = f"The column {column.name} has the type {types.ksql_type_name(value.type)} in the query"
         hint = f"Convert the column {column.name} to {types.ksql_type_name(type_)} with CAST."
         raise refusal(column.position, f"{message}, but {types.ksql_type_name(type_)} in the target stream.", hint)

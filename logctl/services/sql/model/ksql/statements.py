@@ -9,7 +9,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 
-from logctl.services.sql.model.continuous.plan import DataFormat, JoinKind, RelationKind, SqlColumn
+from logctl.services.sql.model.continuous.plan import (
+    DataFormat,
+    FormatOptions,
+    HeaderColumn,
+    JoinKind,
+    RelationKind,
+    SqlColumn,
+)
 
 if TYPE_CHECKING:
     from sqlglot import exp
@@ -33,6 +40,8 @@ class WithProperties:
     timestamp_column: str | None = None
     timestamp_format: str | None = None
     window_size_ms: int | None = None
+    key_options: FormatOptions = field(default=FormatOptions())
+    value_options: FormatOptions = field(default=FormatOptions())
     position: TextPosition = field(default=TextPosition(), compare=False)
 
 
@@ -104,6 +113,8 @@ class CreateRelation:
     columns: tuple[SqlColumn, ...]
     properties: WithProperties
     if_not_exists: bool = False
+    header_columns: tuple[HeaderColumn, ...] = ()
+    is_source: bool = False
 
 
 @dataclass(frozen=True)

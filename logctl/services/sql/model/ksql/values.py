@@ -15,6 +15,7 @@ from logctl.services.sql.model.ksql.casts import cast_sql, string_literal
 from logctl.services.sql.model.ksql.expressions import compile_expression
 from logctl.services.sql.model.ksql.literals import time_literal
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal
+from logctl.services.sql.model.ksql.relations import refuse_insert
 from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.scopes import is_aggregate
 from logctl.services.sql.model.ksql.statements import InsertValues
@@ -36,8 +37,10 @@ def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) ->
     statement gives it. Raises UsageError. The SELECT itself can fail, as on a division by zero."""
     if relation.window_size_ms is not None:
         raise UsageError(f"INSERT INTO {relation.name}, which has windowed keys, is not supported.")
+    refuse_insert(relation, is_query=False)
+    headers = dict(relation.header_columns)
     known = {**{column.name: column.type for column in relation.columns}, "ROWTIME": "BIGINT"}
-    names = list(statement.columns or (column.name for column in relation.columns))
+    names = list(statement.columns or (column.name for column in relation.columns if column.name not in headers))
     _check_names(names, known, relation)
     omitted = {name: f"CAST({now_ms if name == 'ROWTIME' else 'NULL'} AS {type_})" for name, type_ in known.items()}
     rows = []
@@ -56,6 +59,9 @@ def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) ->
 
 def _check_names(names: list[str], known: dict[str, str], relation: SqlRelation) -> None:
     for name in names:
+        if name in dict(relation.header_columns):
+            hint = "Write records with headers with `logctl record produce`."
+            raise UsageError(f"INSERT INTO cannot write the header column {name}.", hint)
         if name not in known:
             message = f"There is no column {name} in the {relation.kind.lower()} {relation.name}."
             raise UsageError(message, name_hint(name, known, "columns"))
@@ -106,6 +112,12 @@ def _struct(node: exp.Struct, fields: Mapping[str, str], column: str) -> str:
         given[name] = _value(field.expression, fields[name], column)
     values = (f"{quote_name(name)} := {given.get(name, f'CAST(NULL AS {type_})')}" for name, type_ in fields.items())
     return f"struct_pack({', '.join(values)})"
+
+
+def is_exact_number(node: exp.Expression, type_: str) -> bool:
+    """Return whether the expression is a written number that the type holds with all its digits."""
+    number = _written_number(node)
+    return number is not None and _holds(type_, number)
 
 
 def _written_number(node: exp.Expression) -> Decimal | None:
