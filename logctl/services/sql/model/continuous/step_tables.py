@@ -11,6 +11,7 @@ import duckdb
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.continuous.state_changes import StateChanges
 from logctl.services.sql.model.database import StatementCache
+from logctl.services.sql.model.expression_text import without_isolation
 
 # An expression that only names a column cannot fail.
 _COLUMN: Final = re.compile(r'([lr]\.)?("[^"]+"|\w+)')
@@ -51,13 +52,13 @@ def evaluate(
 ) -> str:
     """A query over `rows` with the `carried` columns, a column for each expression, `_passes` and `_has_failed`.
 
-    An expression that fails for a row is null there, and sets `_has_failed`. Rows that `condition` rejects are left
+    An expression that fails for a row is null there, wholly or in its isolated part, and sets `_has_failed`. Rows that `condition` rejects are left
     out, unless they have failed or `keeps_rejected` is set. Planning takes most of a small step's time, so the query
     has no level that it does not need."""
     passes, has_failed, kept = "true", failed_before, ""
     if condition is not None:
         rows = f"(SELECT *, {_attempt(condition)} AS _condition FROM {rows})"
-        passes, has_failed = "coalesce(_condition.v, false)", f"{failed_before} OR _condition IS NULL"
+        passes, has_failed = "coalesce(_condition.v, false)", f"{failed_before} OR {_has_failed('_condition')}"
         kept = "" if keeps_rejected else f" WHERE {passes} OR {has_failed}"
     attempted = [name for name, expression in expressions.items() if not _COLUMN.fullmatch(expression.sql)]
     values = (
@@ -68,7 +69,7 @@ def evaluate(
     query = f"SELECT {columns} FROM {rows}{kept}"
     if not attempted:
         return query
-    any_failed = " OR ".join(f"{name} IS NULL" for name in attempted)
+    any_failed = " OR ".join(map(_has_failed, attempted))
     unpacked = ", ".join(f"{name}.v AS {name}" for name in attempted)
     return f"SELECT * REPLACE ({unpacked}, _has_failed OR (_passes AND ({any_failed})) AS _has_failed) FROM ({query})"
 
@@ -80,5 +81,14 @@ def converted(expression: SqlExpression, new_type: str) -> SqlExpression:
 
 
 def _attempt(expression: SqlExpression) -> str:
-    """The struct distinguishes a failure, for which `try` gives null, from a value that is null."""
-    return f"try({{'v': CAST(({expression.sql}) AS {expression.type})}})"
+    """Return a struct with the value `v` and the flag `has_failed`, or null for a failure of the whole expression.
+
+    Only the rows for which a part fails are computed a second time, with a null for that part."""
+    value = f"CAST(({expression.sql}) AS {expression.type})"
+    strict = without_isolation(value)
+    attempt = f"try({{'v': {strict}, 'has_failed': false}})"
+    return attempt if strict == value else f"coalesce({attempt}, {{'v': try({value}), 'has_failed': true}})"
+
+
+def _has_failed(attempt: str) -> str:
+    return f"coalesce({attempt}.has_failed, true)"

@@ -19,6 +19,13 @@ class FormerRule(Enum):
     NULL_SUM = "SUM and AVG of no values are null; in a new query they are 0."
     EMPTY_GROUP_DELETED = "A group that loses its last row is deleted; a new query keeps it, with a count of 0."
     PARTIAL_KEY_SKIPPED = "A record with a null in a key column is in no group; a new query groups the record."
+    NULL_COMPARISONS = "A comparison, BETWEEN or IN with null is null; in a new query it is false."
+    NULL_CONCATENATION = "|| and + with a null string are null; in a new query || skips the null, and + writes 'null'."
+    DOUBLE_TEXT = "A DOUBLE as a string is 10000000000.0; in a new query it is 1.0E10."
+    JSON_NULL = "EXTRACTJSONFIELD gives null for a JSON null; in a new query it gives the string 'null'."
+    ROUNDED_INT = "ROUND and TRUNC of an INT give an INT; in a new query they give a BIGINT."
+    FRACTION_PRECISION = "A literal such as 0.5 is a DECIMAL(1, 1); in a new query it is a DECIMAL(2, 1)."
+    FIELD_NAMES = "An unnamed struct->field has the field's name; a new query numbers a name that is taken, as in A_1."
 
 
 class QueryRules:

@@ -10,6 +10,7 @@ from sqlglot import exp
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlExpression, SqlRelation
 from logctl.services.sql.model.database import quote_name
+from logctl.services.sql.model.expression_text import without_isolation
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.casts import cast_sql, string_literal
 from logctl.services.sql.model.ksql.expressions import compile_expression
@@ -87,7 +88,7 @@ def _value(node: exp.Expression, type_: str, column: str) -> str:
     text = string_literal(value)
     if text is not None and (type_ in types.TIME_TYPES or column == "ROWTIME"):
         return time_literal(text, type_, node).sql
-    sql = cast_sql(value.sql, value.type, type_)
+    sql = cast_sql(without_isolation(value.sql), value.type, type_)
     number = _written_number(node)
     fits = _holds(type_, number) if number is not None else types.common_type(type_, value.type) == type_
     if sql is None or not fits:
