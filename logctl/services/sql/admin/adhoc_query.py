@@ -24,10 +24,12 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
 from logctl.services.sql.admin.topic_source import AdhocSource, ColumnsChanged, TopicSource
-from logctl.services.sql.model.adhoc.failures import adhoc_failure
+from logctl.services.sql.model.adhoc.added_functions import function_definitions
+from logctl.services.sql.model.adhoc.failures import adhoc_failure, quoting_hints
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.adhoc.streamed_query import run_streamed
 from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
+from logctl.services.sql.model.adhoc.time_offsets import with_offsets
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
@@ -65,11 +67,15 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRela
             syntax = AdhocSyntax(database, text)
             sources = _sources(reads, database, syntax, declared)
             _compute(reads, database, syntax, sources)
+            topics = [source for source in sources.values() if isinstance(source, TopicSource)]
+            reads.notices |= dict.fromkeys(notice for topic in topics for notice in topic.order_notices(syntax))
             notices = [*reads.notices, *_notices(sources)]
             if partial_file is not None:
                 notices.append(_write_parquet(reads, database, partial_file))
                 return SqlAnswer(_columns(database, f"FROM {_RESULT}"), (), notices)
             columns = _columns(database, _result_select(database, _PYTHON_TYPES))
+        except duckdb.ParserException as error:
+            raise adhoc_failure(error, quoting_hints(database, text)) from None
         except duckdb.Error as error:
             is_unknown = DuckDbFault.UNKNOWN_COLUMN.found_in(error)
             hints = [source.column_list() for source in sources.values()] if is_unknown else _notices(sources)
@@ -166,9 +172,16 @@ def _attempt(
         plans = {start: source.plan(f"rows {start}") for start, source in sources.items()}
         reads.offsets_read, reads.offsets_total = 0, sum(plan.offsets for plan in plans.values())
         query = syntax.with_views({start: f"table {start}" for start in plans})
-        statements = [f'CREATE TEMP VIEW "table {start}" AS {plan.select}' for start, plan in plans.items()]
-        statements += [f"CREATE TABLE {_RESULT} AS FROM (\n{query}\n)", "COMMIT"]
-        run_streamed(connection, statements, {f"rows {start}": plan.feed for start, plan in plans.items()}, reads.turn)
+        definitions = [f'CREATE TEMP VIEW "table {start}" AS {plan.select}' for start, plan in plans.items()]
+
+        def statements() -> Iterator[str]:
+            yield from (*definitions, *function_definitions(query))
+            select, notices = with_offsets(connection, query)
+            yield from (f"CREATE TABLE {_RESULT} AS FROM (\n{select}\n)", "COMMIT")
+            reads.notices |= dict.fromkeys(notices)
+
+        feeds = {f"rows {start}": plan.feed for start, plan in plans.items()}
+        run_streamed(connection, statements(), feeds, reads.turn)
         reads.turn()
 
 

@@ -18,8 +18,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logctl.services.sql.admin.adhoc_reads import TopicSpans
-from logctl.services.sql.model.adhoc.pushdown import comparisons, constant_sql
-from logctl.services.sql.model.adhoc.syntax import SyntaxNode, TableReference
+from logctl.services.sql.model.adhoc.pushdown import comparisons
+from logctl.services.sql.model.adhoc.syntax import TableReference
+from logctl.services.sql.model.adhoc.syntax_trees import SyntaxNode, expression_sql
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.column_types import INTEGER_BITS
@@ -70,7 +71,7 @@ def _values(database: duckdb.DuckDBPyConnection, column: SqlColumn, constants: l
     """The constants as SQL; none unless each is equal to exactly one value of the column's type."""
     if not constants or column.type not in ("VARCHAR", *INTEGER_BITS):
         return []
-    values = [constant_sql(database, constant) for constant in constants]
+    values = [expression_sql(database, constant) for constant in constants]
     types = "'VARCHAR'" if column.type == "VARCHAR" else "'INTEGER', 'BIGINT'"
     checks = (f"typeof({value}) IN ({types}) AND try(CAST({value} AS {column.type})) IS NOT NULL" for value in values)
     [(is_exact,)] = database.execute(f"SELECT {' AND '.join(checks)}").fetchall()

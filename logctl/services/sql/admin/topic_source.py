@@ -13,7 +13,7 @@ from logctl.services.sql.admin.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
 from logctl.services.sql.model.adhoc.split_keys import SplitKeys
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed
-from logctl.services.sql.model.adhoc.syntax import TableReference
+from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
 from logctl.services.sql.model.adhoc.topic_rows import RecordCount, RowLayout, TopicRows, rows_view
 from logctl.wire.record_chunk import RecordChunk
@@ -154,6 +154,9 @@ class TopicSource:
             self._searched.append(spans)
         return False
 
+    def order_notices(self, syntax: AdhocSyntax) -> list[str]:
+        return self._fields.order_remarks(syntax.ordered_names, syntax.has_time_with_offset)
+
     def notices(self) -> list[str]:
         outcome = "value fields are shown as NULL"
         notices = self._fields.remarks() + unreadable_notice(self._topic, self._unreadable, outcome)
@@ -181,6 +184,8 @@ class TopicSource:
     def column_list(self) -> str:
         names = [column.name for column in self._fields.all_columns()]
         hints = [columns_hint(f"topic {self._topic}", [*names, *RECORD_COLUMNS]), *self._registry_advice()]
+        if self._rows.invalid_sample:
+            hints.append(f"in some records, {self._rows.invalid_sample}")
         if self._reads.value_file and not names:
             hints.append(f"the topic's values do not fit the schema file {self._reads.value_file}")
         return "; ".join([*hints, f"in some records, {MASKED_WHOLE_REASON}"] if self._has_hidden_sample else hints)

@@ -14,7 +14,8 @@ class DuckDbFault(Enum):
     UNKNOWN_COLUMN = (
         duckdb.BinderException,
         r"Referenced (column|table) .* (was )?not found|Could not find key|does not have a column|"
-        r"does not exist on (left|right) side|in EXCLUDE list not found|No matching columns",
+        r"does not exist on (left|right) side|in EXCLUDE list not found|No matching columns|"
+        r"(?s:Macro \"?(?P<hidden>\w+)\"?\(\) does not support.*no_such_column)",
     )
     UNKNOWN_FUNCTION = Exception, r"Function with name (?P<name>\w+) does not exist"
     OUT_OF_MEMORY = Exception, "Out of Memory Error"

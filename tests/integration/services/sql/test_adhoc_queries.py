@@ -118,6 +118,8 @@ def test_the_forms_of_select(session, text, expected):
         ("WHERE _offset BETWEEN 2 AND 2 + 1", 4, 4),
         ("WHERE _offset > 2.5 AND _offset < 5", 4, 10),
         ("WHERE _timestamp >= TIMESTAMP '2023-11-14 22:14:00' - INTERVAL 10 SECOND", 10, 10),
+        ("WHERE _timestamp >= '2023-11-15T00:13:50+02:00'", 10, 10),
+        ("WHERE _timestamp >= TIMESTAMP '2023-11-14 17:14:00-05' - INTERVAL 10 SECOND", 10, 10),
         ("WHERE _timestamp < '2023-11-14 22:13:21.0005'", 2, 40),
         ("WHERE _timestamp > now() - INTERVAL 1 HOUR AND id > 0", 0, 0),
         ("WHERE _partition = 1 OR id = 0", 21, 40),
@@ -130,6 +132,46 @@ def test_conditions_reduce_what_is_fetched_and_not_the_answer(session, rest, cou
     text = f"SELECT count(*) FROM orders {rest}"
     assert rows(session, text, on_progress=lambda *now: progress.append(now)) == [(count,)]
     assert progress[-1] == (offsets, offsets)
+
+
+def test_numbers_and_times_in_text_are_converted_or_named(session, address):
+    times = ("2026-01-31T12:00:00+02:00", "2026-01-31T11:00:00Z")
+    values = [{"seen": times[0], "price": 9, "zip": "9", "u": {"age": 3}}]
+    values += [{"seen": times[1], "price": "25", "zip": "10", "u": {"Age": 4}}]
+    fill(address, "texts", documents(values))
+    assert rows(session, "SELECT min(seen::TIMESTAMP), count(zip) FROM texts") == [(datetime(2026, 1, 31, 10), 2)]
+    for select, expected, named in (
+        ("max(seen)", times[0], "seen::TIMESTAMP"),
+        ("max(zip)", "9", "zip::DOUBLE"),
+        ("max(price)", 25, "BIGINT"),
+        ("sum(u.age)", 7, "'age', 'Age'"),
+    ):
+        found, [notice] = answered(session, f"SELECT {select} FROM texts")
+        assert (found, named in notice) == ([(expected,)], True)
+
+
+def test_binary_integers_have_one_form_and_a_function_reads_them(session, address):
+    numbers = [(1, 4), (200, 4), (-2, 4), (0x41425C27, 4), (0x5C2700, 4), (2**40, 8), (5, 3)]
+    fill(address, "numbered", [(number.to_bytes(size, signed=True), b"{}") for number, size in numbers])
+    keys, integers = zip(*rows(session, "SELECT _key, kafka_integer(_key) FROM numbered"), strict=True)
+    assert keys[:2] == (r"\x00\x00\x00\x01", r"\x00\x00\x00\xC8")
+    assert integers == (*(number for number, _ in numbers[:-1]), None)
+
+
+def test_a_field_named_user_is_found_or_missed_as_any_other(session, address):
+    fill(address, "visits", with_middle({"n": 1}, {"user": "ann"}))
+    assert rows(session, "SELECT max(user) FROM visits") == [("ann",)]
+    assert rows(session, "SELECT customer AS user FROM orders WHERE user = 'c1' LIMIT 1") == [("c1",)]
+    with pytest.raises(UsageError, match='"user" not found') as raised:
+        rows(session, "SELECT user FROM orders")
+    assert "has the columns id, customer" in raised.value.hint
+
+
+@pytest.mark.parametrize("name", ["order-events", "shop.web-events", "2024_orders", "order"])
+def test_a_topic_name_that_needs_quotes_gets_a_hint(session, name):
+    with pytest.raises(UsageError) as raised:
+        rows(session, f"SELECT * FROM orders JOIN {name} ON true")
+    assert raised.value.hint.endswith(f'"{name}"')
 
 
 def test_a_limit_ends_the_reading(session):
@@ -198,7 +240,7 @@ def test_an_open_transaction_is_reported_where_it_holds_back_records(session, ad
 
 
 def test_a_changed_type_is_explained(session, address):
-    fill(address, "changed", with_middle({"amount": 1}, {"amount": "2"}))
+    fill(address, "changed", with_middle({"amount": 1}, {"amount": "02"}))
     with pytest.raises(UsageError, match=r"sum\(VARCHAR\)") as refusal:
         rows(session, "SELECT sum(amount) FROM changed")
     assert "strings (partition 0, offset 100)" in refusal.value.hint

@@ -53,7 +53,17 @@ def read(database, values, names=("v",), *, needs_all=False):
     [
         ("1", "2.5", "DOUBLE", [1.0, 2.5]),
         ("1", "1e2", "DOUBLE", [1.0, 100.0]),
-        ("1", '"2"', "VARCHAR", ["1", "2"]),
+        ("1", '"2"', "BIGINT", [1, 2]),
+        ("1", '"2.5"', "DOUBLE", [1.0, 2.5]),
+        ("0.5", '"0.1000000000000000000001"', "DECIMAL(38,22)", [Decimal("0.5"), Decimal("0.1000000000000000000001")]),
+        ("1", '"007"', "VARCHAR", ["1", "007"]),
+        ('[1.5, "2"]', '["1_0"]', "VARCHAR[]", [["1.5", "2"], ["1_0"]]),
+        ('[1, "2"]', '["3"]', "BIGINT[]", [[1, 2], [3]]),
+        ('"1"', '"2"', "VARCHAR", ["1", "2"]),
+        ('{"a": 1}', '{"A": 2}', 'STRUCT("a" BIGINT)', [{"a": 1}, {"a": 2}]),
+        ('[{"a": {"b": "x"}}]', '[{"A": {"B": "y"}}]', 'STRUCT("a" STRUCT("b" VARCHAR))[]', [
+            [{"a": {"b": "x"}}], [{"a": {"b": "y"}}]]),
+        ('{"é": 1}', '{"É": 2}', 'STRUCT("é" BIGINT, "É" BIGINT)', [{"é": 1, "É": None}, {"é": None, "É": 2}]),
         ("1", "true", "VARCHAR", ["1", "true"]),
         ("true", "1", "VARCHAR", ["true", "1"]),
         ("null", "7", "BIGINT", [None, 7]),
@@ -128,6 +138,17 @@ def test_values_that_are_no_objects_are_unreadable_and_tombstones_are_not(databa
     assert sorted(unreadable) == [1, 2, 3, 4, 7, 8]
 
 
+@pytest.mark.parametrize(
+    ("damaged", "reason"), [(b'"caf\xe9"', "not UTF-8"), (b'["\\ud83d"]', "surrogate"), (b'{"\xff": 1}', "not UTF-8")]
+)
+def test_a_damaged_field_makes_a_record_unreadable_only_for_a_query_that_reads_it(database, damaged, reason):
+    values = [b'\xef\xbb\xbf{"v": "\xc3\xa9"}', b'{"w": %s, "v": "\\ud83d\\ude00"}' % damaged, b'{"v": tru}']
+    _, rows, unreadable = read(database, values)
+    assert (rows, list(unreadable)) == ([("é",), ("😀",), (None,)], [2])
+    assert "at character 7" in unreadable[2]
+    assert reason in read(database, values, ("v", "w"))[2][1]
+
+
 def test_deep_nesting_becomes_text(database):
     deep = "[" * 40 + "1" + "]" * 40
     fields, rows, _ = read(database, ['{"v": null}', f'{{"v": {deep}}}'])
@@ -163,13 +184,17 @@ def random_text(chance: random.Random, depth: int, kind: int) -> str:
     if kind == 4:
         return f"[{', '.join(random_text(chance, depth + 1, 5 - 4 * (depth % 2)) for _ in range(chance.randrange(3)))}]"
     names = chance.sample(range(1, 6), chance.randrange(5))
-    return "{" + ", ".join(f'"f{name}": {random_text(chance, depth + 1, name)}' for name in names) + "}"
+    members = (f'"{chance.choice("fffF")}{name}": {random_text(chance, depth + 1, name)}' for name in names)
+    return "{" + ", ".join(members) + "}"
 
 
 def is_same(found, written) -> bool:
     if isinstance(found, str) and not isinstance(written, str):
         found = json.loads(found, parse_float=Decimal)
+    if isinstance(written, str) and not isinstance(found, str):
+        written = Decimal(written)
     if isinstance(written, dict):
+        found, written = ({name.lower(): value for name, value in members.items()} for members in (found, written))
         return written.keys() <= found.keys() and all(is_same(found[name], written.get(name)) for name in found)
     if isinstance(written, list):
         return len(found) == len(written) and all(map(is_same, found, written))

@@ -13,7 +13,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from logctl.services.sql.model.adhoc.shapes import DECIMAL_DIGITS, FieldShape
+from logctl.services.sql.model.adhoc.shapes import DECIMAL_DIGITS, NUMBER_PATTERN, FieldShape
 from logctl.services.sql.model.database import quote_text
 from logctl.wire.record_chunk import BinaryColumn
 
@@ -54,8 +54,12 @@ def has_no_new_spelling(document: str, lower_names: Collection[str], known: Iter
 def converted(text: str, shape: FieldShape) -> str:
     """The value of JSON text that fits the shape."""
     if shape.form in ("BIGINT", "DOUBLE", "BOOLEAN"):
-        return f"TRY_CAST({text} AS {shape.form})"
+        return f"TRY_CAST({_unquoted(text, shape)} AS {shape.form})"
     return transformed(text, shape.sql_type)
+
+
+def _unquoted(text: str, shape: FieldShape) -> str:
+    return f"""trim({text}, '"')""" if shape.has_quoted_numbers else text
 
 
 def fits(text: str, shape: FieldShape, document: str, depth: int = 0, value: str = "") -> str:
@@ -66,6 +70,7 @@ def fits(text: str, shape: FieldShape, document: str, depth: int = 0, value: str
         return "true"
     if form == "NULL":
         return f"{text} IS NULL"
+    text = _unquoted(text, shape)
     if form == "BOOLEAN":
         check = f"{text} IN ('true', 'false')"
     elif form == "BIGINT":
@@ -89,6 +94,8 @@ def fits(text: str, shape: FieldShape, document: str, depth: int = 0, value: str
                 for number, child in enumerate(checked.values(), 1)
             )
             check += " AND " + _all(f"[{transformed(text, dict.fromkeys(checked, 'JSON'))}]", inner, each)
+    if shape.has_quoted_numbers and form != "BIGINT":
+        check += f" AND regexp_full_match({text}, '{NUMBER_PATTERN}')"
     return f"coalesce({check}, {text} IS NULL)"
 
 

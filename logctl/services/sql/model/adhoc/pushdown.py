@@ -5,14 +5,14 @@ The bounds may be wider than the conditions, never narrower: DuckDB still applie
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 import duckdb
 
-from logctl.services.sql.model.adhoc.syntax import SyntaxNode, TableReference
-from logctl.services.sql.model.database import quote_text
+from logctl.services.sql.model.adhoc.syntax import TableReference
+from logctl.services.sql.model.adhoc.syntax_trees import SyntaxNode, expression_sql
+from logctl.services.sql.model.adhoc.time_offsets import with_offsets
 
 _HIGHEST: Final = (1 << 63) - 1
 _MIRRORED: Final = {
@@ -84,14 +84,6 @@ def comparisons(table: TableReference) -> Iterator[tuple[str, str, list[SyntaxNo
                 yield column, comparison, operands
 
 
-def constant_sql(database: duckdb.DuckDBPyConnection, constant: SyntaxNode) -> str:
-    [(serialized,)] = database.execute("SELECT json_serialize_sql('SELECT 1')").fetchall()
-    tree = json.loads(serialized)
-    tree["statements"][0]["node"]["select_list"] = [constant]
-    [(select,)] = database.execute(f"SELECT json_deserialize_sql({quote_text(json.dumps(tree))})").fetchall()
-    return str(select).removeprefix("SELECT ")
-
-
 def _readings(term: SyntaxNode) -> Iterator[tuple[SyntaxNode, str, list[SyntaxNode]]]:
     kind = term["type"]
     if kind in _MIRRORED:
@@ -125,10 +117,10 @@ def _number(database: duckdb.DuckDBPyConnection, constant: SyntaxNode, *, is_tim
     literal = constant.get("literal", {})
     if literal.get("kind") == "INTEGER" and literal["text"].isdecimal() and not is_time:
         return int(literal["text"])
-    sql = constant_sql(database, constant)
-    [(value,)] = database.execute(
-        f"SELECT try(epoch_ms(TRY_CAST({sql} AS TIMESTAMP)))" if is_time else f"SELECT CAST({sql} AS VARCHAR)"
-    ).fetchall()
+    sql = expression_sql(database, constant)
     if is_time:
-        return None if value is None else int(value)
+        select, _ = with_offsets(database, f"SELECT try(epoch_ms(TRY_CAST({sql} AS TIMESTAMP)))")
+        [(time_ms,)] = database.execute(select).fetchall()
+        return None if time_ms is None else int(time_ms)
+    [(value,)] = database.execute(f"SELECT CAST({sql} AS VARCHAR)").fetchall()
     return int(value) if value is not None and value.isascii() and value.isdecimal() and len(value) < 16 else None

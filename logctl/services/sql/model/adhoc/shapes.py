@@ -1,8 +1,9 @@
-"""The type of a JSON field, from the values seen so far. A type only ever widens, and holds each value exactly.
+"""The type of a JSON field, from the values seen so far. A type holds each value exactly, and changes only a few times.
 
 integers                    BIGINT, then DECIMAL(38,0)
 numbers with fractions      DOUBLE if that gives back the digits of each, else DECIMAL(38,s)
-objects, arrays             STRUCT, LIST
+numbers and their texts     as the numbers: 9 and "25" are BIGINT
+objects, arrays             STRUCT, LIST; names that differ only by case are one field, unless an object has both
 everything else             VARCHAR: strings as they are, other values as JSON text
 """
 
@@ -11,6 +12,7 @@ from __future__ import annotations
 import json
 import math
 import re
+from collections.abc import Collection
 from decimal import Decimal, InvalidOperation
 from typing import Any, Final
 
@@ -19,6 +21,10 @@ from logctl.services.sql.model.database import quote_name
 MOST_NESTED_FIELDS: Final = 200
 MOST_DEPTH: Final = 8
 DECIMAL_DIGITS: Final = 38
+NUMBER_PATTERN: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?"
+TIME_WITH_OFFSET: Final = re.compile(r"\d:\d\d(?:\.\d+)?(?: ?[-+]\d\d| (?!UTC\b)[A-Za-z]{2})")
+_NUMBER: Final = re.compile(NUMBER_PATTERN)
+_TIME: Final = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d")
 _DOUBLE_DIGITS: Final = 15
 _STRING_OR_NUMBER: Final = re.compile(rb'"(?:[^"\\]++|\\.)*+"|(-?[0-9][0-9.eE+-]*+)')
 
@@ -83,7 +89,12 @@ class FieldShape:
         self.element: FieldShape | None = None
         self.scale = 0
         self._depth = depth
-        self._lower_names: set[str] = set()
+        self._names: dict[bytes, str] = {}
+        """The first spelling of each field, by its folded name."""
+        self._other_spellings: dict[str, str] = {}
+        self._has_only_number_strings = True
+        self._has_times = False
+        self._has_offsets = False
         self._is_opaque = depth > MOST_DEPTH
         self._integer_digits = 1
         self._has_fraction = False
@@ -98,6 +109,8 @@ class FieldShape:
         self.kinds.setdefault(kind, place)
         if kind == "numbers":
             self._observe_number(value)
+        elif kind == "strings":
+            self._observe_string(value)
         elif self._is_opaque or len(self.kinds) > 1:
             return
         elif kind == "objects":
@@ -108,15 +121,28 @@ class FieldShape:
                 self.element.observe(element, place)
 
     def _observe_object(self, value: dict[str, Any], place: tuple[int, int]) -> None:
-        for name, child in value.items():
-            if name not in self.fields:
-                is_full = len(self.fields) == MOST_NESTED_FIELDS
-                if is_full or not is_plain_name(name) or name.lower() in self._lower_names:
-                    self._is_opaque = True
-                    return
+        seen = set()
+        for spelling, child in value.items():
+            name = spelling if spelling in self.fields else self._names.get(folded(spelling), spelling)
+            is_new = name not in self.fields
+            if name in seen or (is_new and (len(self.fields) == MOST_NESTED_FIELDS or not is_plain_name(name))):
+                self._is_opaque = True
+                return
+            if is_new:
                 self.fields[name] = FieldShape(self._depth + 1)
-                self._lower_names.add(name.lower())
+                self._names[folded(name)] = name
+            elif name != spelling:
+                self._other_spellings.setdefault(name, spelling)
+            seen.add(name)
             self.fields[name].observe(child, place)
+
+    def _observe_string(self, text: str) -> None:
+        self._has_only_number_strings = self._has_only_number_strings and _NUMBER.fullmatch(text) is not None
+        if self._has_only_number_strings:
+            self._observe_number(text)
+        elif _TIME.match(text):
+            self._has_times = True
+            self._has_offsets = self._has_offsets or TIME_WITH_OFFSET.search(text) is not None
 
     def _observe_number(self, text: str) -> None:
         whole, point, fraction = text.lstrip("-").partition(".")
@@ -144,11 +170,31 @@ class FieldShape:
         self._fits_double &= math.isfinite(double) and number in (Decimal(repr(double)), Decimal(f"{double:.17g}"))
 
     @property
+    def has_quoted_numbers(self) -> bool:
+        """Whether the values are numbers, and strings that all hold a number in JSON's syntax."""
+        return self._has_only_number_strings and self.kinds.keys() == {"numbers", "strings"}
+
+    @property
+    def has_other_spellings(self) -> bool:
+        """Whether `respelt` may change a value."""
+        is_merged = bool(self._other_spellings) and self.form == "STRUCT"
+        return is_merged or any(child.has_other_spellings for child in self.children.values())
+
+    def respelt(self, value: Any) -> Any:
+        """Return an observed value with the names that the type has."""
+        if isinstance(value, dict) and self.form == "STRUCT":
+            named = ((self._names[folded(spelling)], child) for spelling, child in value.items())
+            return {name: self.fields[name].respelt(child) for name, child in named}
+        if isinstance(value, list) and self.form == "LIST" and self.element is not None:
+            return list(map(self.element.respelt, value))
+        return value
+
+    @property
     def form(self) -> str:
         """NULL (no value was seen), BOOLEAN, BIGINT, DOUBLE, DECIMAL, STRUCT, LIST or VARCHAR."""
-        if len(self.kinds) != 1:
+        if len(self.kinds) != 1 and not self.has_quoted_numbers:
             return "VARCHAR" if self.kinds else "NULL"
-        [kind] = self.kinds
+        kind = "numbers" if "numbers" in self.kinds else next(iter(self.kinds))
         if kind == "numbers":
             if self._fits_double if self._has_fraction else self._fits_bigint:
                 return "DOUBLE" if self._has_fraction else "BIGINT"
@@ -184,17 +230,50 @@ class FieldShape:
         return is_empty or any(child.is_undecided for child in self.children.values())
 
     def remarks(self, path: str) -> list[str]:
-        """Why a field, or a field inside it, is text although it holds other values than strings."""
+        """Why a field, or a field inside it, has another type or name than some of its values."""
         if len(self.kinds) > 1:
             kinds = [f"{kind} (partition {place[0]}, offset {place[1]})" for kind, place in self.kinds.items()]
-            return [f"record field {path} has {' and '.join(kinds)}, so its SQL type is VARCHAR"]
+            outcome = f"and each string holds a number, so its SQL type is {self.sql_type}"
+            if self.form == "VARCHAR":
+                outcome = "so its SQL type is VARCHAR, and its values are compared and sorted as text"
+                outcome += "; TRY_CAST reads the numbers" if "numbers" in self.kinds else ""
+            return [f"record field {path} has {' and '.join(kinds)}, {outcome}"]
         if self.form == "VARCHAR" and "numbers" in self.kinds:
             reason = f"has numbers that need more than {DECIMAL_DIGITS} digits"
             return [f"record field {path} {reason}, so its SQL type is VARCHAR"]
         if self.form == "VARCHAR" and "strings" not in self.kinds:
             reason = "a STRUCT cannot represent its member names or nesting depth"
             return [f"record field {path} is read as JSON text: {reason}; use ->> to read a member"]
-        return [remark for suffix, child in self.children.items() for remark in child.remarks(path + suffix)]
+        remarks = [
+            f"the fields {name!r}, {other!r} of {path} differ only by case and are read as one field"
+            for name, other in self._other_spellings.items()
+        ]
+        return remarks + [remark for suffix, child in self.children.items() for remark in child.remarks(path + suffix)]
+
+    def order_remarks(self, path: str, names: Collection[str], has_time_with_offset: bool) -> list[str]:
+        """About fields with numbers or times in strings, whose text has another order. The other arguments are
+        `ordered_names` and `has_time_with_offset` of AdhocSyntax."""
+        if self.kinds.keys() == {"strings"} and path.rpartition(".")[2].lower() in names:
+            if self._has_only_number_strings:
+                return [f"record field {path} is compared as text, where '9' follows '10'; write {path}::DOUBLE"]
+            if self._has_offsets or (self._has_times and has_time_with_offset):
+                return [f"record field {path} is compared as text, which ignores offsets; write {path}::TIMESTAMP"]
+        inner = [child.order_remarks(path + part, names, has_time_with_offset) for part, child in self.children.items()]
+        return [remark for remarks in inner for remark in remarks]
+
+
+def json_text(value: Any) -> str:
+    """Return the JSON text of a value of `parse_object`, with its numbers as they were written."""
+    if isinstance(value, dict):
+        return "{" + ",".join(f"{json.dumps(name)}:{json_text(child)}" for name, child in value.items()) + "}"
+    if isinstance(value, list):
+        return f"[{','.join(map(json_text, value))}]"
+    return value if isinstance(value, NumberText) else json.dumps(value)
+
+
+def folded(name: str) -> bytes:
+    """Return the name in a form that is equal where SQL's names are. DuckDB ignores the case of ASCII letters only."""
+    return name.encode().lower()
 
 
 def is_plain_name(name: str) -> bool:

@@ -7,7 +7,7 @@ progress reports and Ctrl-C stay there, and no more than a chunk is in memory fo
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Generator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
 from queue import Empty, SimpleQueue
@@ -35,11 +35,12 @@ class _PullRequest(NamedTuple):
 
 def run_streamed(
     database: duckdb.DuckDBPyConnection,
-    statements: Sequence[str],
+    statements: Iterable[str],
     feeds: Mapping[str, TableFeed],
     on_turn: Callable[[], None],
 ) -> None:
-    """Raises what a statement, a scan or `on_turn` raises, after the statements have stopped. Closes the connection."""
+    """Raises what a statement, a scan or `on_turn` raises, after the statements have stopped. Closes the connection.
+    The next statement is taken from `statements` in the second thread, after the previous statement has run."""
     requests: SimpleQueue[_PullRequest | None] = SimpleQueue()
     scans: list[ArrayScan] = []
     failures: list[Exception] = []

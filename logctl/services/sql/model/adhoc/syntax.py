@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
@@ -10,9 +9,9 @@ from typing import Any, Final, NamedTuple
 import duckdb
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.database import quote_name, quote_text
-
-SyntaxNode = dict[str, Any]
+from logctl.services.sql.model.adhoc.shapes import TIME_WITH_OFFSET
+from logctl.services.sql.model.adhoc.syntax_trees import SyntaxNode, parsed, table_function
+from logctl.services.sql.model.database import quote_name
 
 MOST_TABLES: Final = 100
 _MOST_TEXT_BYTES: Final = 1 << 20
@@ -22,6 +21,7 @@ _TABLE: Final = re.compile(_NAME)
 _TOPIC_FUNCTIONS: Final = ("topic", "latest")
 _CALL: Final = re.compile(rb"%s\s*\(\s*%s\s*\)" % (_PART, _NAME))
 _BARE_TABLE: Final = re.compile(rb"(?i:summarize|describe|desc|show|table|unpivot|pivot\w*)\s+(%s)" % _NAME)
+_ORDERING_FUNCTIONS: Final = ("min", "max", "least", "greatest", "median")
 _PLAIN_JOINS: Final = ("INNER", "LEFT", "RIGHT", "FULL")
 
 
@@ -57,9 +57,11 @@ class AdhocSyntax:
         self._whole_names: set[str] = set()
         self._bare_starts: set[int] = set()
         self._text = _single_statement(database, text)
-        [(serialized,)] = database.execute(f"SELECT json_serialize_sql({quote_text(self._text.decode())})").fetchall()
+        self.ordered_names: set[str] = set()
+        """In lower case: the names whose values are sorted or compared by order as they are, without a cast."""
+        self.has_time_with_offset = bool(TIME_WITH_OFFSET.search(text))
         try:
-            tree = json.loads(serialized)
+            tree = parsed(database, self._text.decode())
             if tree["error"]:
                 self._read_pivot()
             else:
@@ -132,6 +134,7 @@ class AdhocSyntax:
             self.names.update(_texts_in(node))
         elif len(names) == 1:
             self._whole_names.add(names[0].lower())
+        self.ordered_names.update(name.lower() for one in _ordered(node) for name in one.get("column_names", ())[-1:])
         self.needs_all_columns |= bool(
             node.get("class") in ("STAR", "POSITIONAL_REFERENCE")
             or node.get("ref_type") == "NATURAL"
@@ -204,7 +207,7 @@ def _table_of(node: SyntaxNode, common_tables: frozenset[str]) -> TableReference
         if len(path) == 1 and path[0].lower() in common_tables:
             return None
         return TableReference(".".join(path), node["alias"], node["query_location"])
-    if (function := _function_of(node)) not in _TOPIC_FUNCTIONS:
+    if (function := table_function(node)) not in _TOPIC_FUNCTIONS:
         return None
     match [argument["expression"] for argument in node["function"]["arguments"]]:
         case [{"column_names": path}]:
@@ -215,16 +218,12 @@ def _table_of(node: SyntaxNode, common_tables: frozenset[str]) -> TableReference
     raise UsageError(f"{function}() takes the name of one topic", hint)
 
 
-def _function_of(node: SyntaxNode) -> str:
-    return str(node["function"].get("function_name", "")).lower() if node.get("type") == "TABLE_FUNCTION" else ""
-
-
 def _filtered_tables(node: SyntaxNode) -> Iterator[SyntaxNode]:
     """The tables of a FROM clause to which a comparison in WHERE can be applied before the joins. That holds for outer
     joins too, because a comparison rejects the nulls that they add."""
     if node["sample"] or node.get("column_name_alias"):
         return
-    if node["type"] == "BASE_TABLE" or _function_of(node) == "topic":
+    if node["type"] == "BASE_TABLE" or table_function(node) == "topic":
         yield node
     elif node["type"] == "JOIN" and node["ref_type"] in ("REGULAR", "CROSS") and node["join_type"] in _PLAIN_JOINS:
         yield from _filtered_tables(node["left"])
@@ -237,6 +236,18 @@ def _terms(condition: SyntaxNode) -> Iterator[SyntaxNode]:
             yield from _terms(child)
     else:
         yield condition
+
+
+def _ordered(node: SyntaxNode) -> list[SyntaxNode]:
+    """Return the operands whose order decides the result of the node."""
+    kind = node.get("type")
+    if isinstance(kind, str) and kind.startswith(("COMPARE_LESS", "COMPARE_GREATER")) and "left" in node:
+        return [node["left"], node["right"]]
+    if kind == "COMPARE_BETWEEN":
+        return [node["input"]]
+    if node.get("function_name") in _ORDERING_FUNCTIONS:
+        return [argument.get("expression", argument) for argument in node.get("arguments", ())]
+    return [node["expression"]] if "null_order" in node else []
 
 
 def _texts_in(node: Any) -> Iterator[str]:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.adhoc.shapes import FieldShape, NumberText, is_plain_name
+from logctl.services.sql.model.adhoc.shapes import FieldShape, NumberText, folded, is_plain_name
 from logctl.services.sql.model.continuous.plan import SqlColumn
 from logctl.services.sql.model.database import quote_text
 
@@ -70,6 +70,16 @@ class TopicFields:
                     self.doubled.setdefault(field, place)
                 with_value.add(field)
 
+    def respelt(self, document: dict[str, Any]) -> dict[str, Any] | None:
+        """Return an observed document with the nested names of the fields' types; None if it needs no change."""
+        changed = {
+            spelling: shape.respelt(value)
+            for spelling, value in document.items()
+            if isinstance(value, dict | list) and spelling in self.spellings
+            if (shape := self.shapes[self.spellings[spelling]]).has_other_spellings
+        }
+        return document | changed if changed else None
+
     def observe_schema(self, columns: Iterable[SqlColumn], place: tuple[int, int]) -> None:
         """The type of a field on which schemas differ is inferred."""
         for column in columns:
@@ -90,13 +100,12 @@ class TopicFields:
         """Notes a new spelling or field. None for a field beyond MOST_FIELDS."""
         if spelling in self.spellings:
             return self.spellings[spelling]
-        folded = _folded(spelling)
-        if folded not in self._alike:
+        if folded(spelling) not in self._alike:
             if len(self.shapes) >= MOST_FIELDS and spelling.lower() not in self.lower_names:
                 self.has_too_many = True
                 return None
             self.shapes[spelling] = FieldShape()
-        alike = self._alike.setdefault(folded, [])
+        alike = self._alike.setdefault(folded(spelling), [])
         if len(alike) <= MOST_SPELLINGS:
             alike.append(spelling)
             self.spellings[spelling] = alike[0]
@@ -117,7 +126,7 @@ class TopicFields:
                 name = "{}_{}".format(field.replace("\0", ""), number)
             taken.add(name.lower())
             schema_type = None if self._has_plain_json else self._schema_types.get(field)
-            spellings = tuple(sorted(self._alike[_folded(field)], reverse=True))
+            spellings = tuple(sorted(self._alike[folded(field)], reverse=True))
             columns.append(FieldColumn(name, schema_type or shape.sql_type, field, spellings, schema_type is not None))
         return columns
 
@@ -164,6 +173,15 @@ class TopicFields:
             remarks += [] if column.is_from_schema else self.shapes[column.field].remarks(column.name)
         return [f"topic {self.topic}: {remark}" for remark in remarks]
 
+    def order_remarks(self, names: Collection[str], has_time_with_offset: bool) -> list[str]:
+        """About text whose order may surprise. The arguments are as for `FieldShape.order_remarks`."""
+        return [
+            f"topic {self.topic}: {remark}"
+            for column in self.all_columns()
+            if not column.is_from_schema
+            for remark in self.shapes[column.field].order_remarks(column.name, names, has_time_with_offset)
+        ]
+
     def _spelling_remarks(self, column: FieldColumn) -> list[str]:
         if len(column.spellings) == 1:
             return []
@@ -174,8 +192,3 @@ class TopicFields:
                 "and only the value of the first listed field is used"
             )
         return [f"{remark}; read a single field with _value ->> {quote_text(column.spellings[-1])}"]
-
-
-def _folded(name: str) -> bytes:
-    """DuckDB ignores the case of ASCII letters only."""
-    return name.encode().lower()

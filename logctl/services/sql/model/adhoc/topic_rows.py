@@ -19,7 +19,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logctl.services.sql.model.adhoc import field_sql
-from logctl.services.sql.model.adhoc.shapes import is_plain_name, parse_object, with_long_numbers_quoted
+from logctl.services.sql.model.adhoc.damaged_json import NOT_AN_OBJECT, repaired, why_unreadable
+from logctl.services.sql.model.adhoc.shapes import is_plain_name, json_text, parse_object, with_long_numbers_quoted
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, FieldColumn, TopicFields
 from logctl.services.sql.model.arrow import ChunkTable, first_column, query_arrays
 from logctl.services.sql.model.database import quote_name, quote_text
@@ -32,7 +33,6 @@ _LOST_TIME: Final = 4
 """Added to a mark."""
 _FIRST_SUSPECTS: Final = 50
 _SCHEMA_ID_END: Final = 5
-_NOT_AN_OBJECT: Final = "the record's value is not a JSON object"
 _LATEST_COLUMNS: Final = "_partition, _offset, _timestamp_ms, _key, _value IS NULL AS is_tombstone"
 _BEGINS_OBJECT: Final = np.array([byte in b"{ \t\r\n" for byte in range(256)])
 """By the first byte of a document; index -1 is for none."""
@@ -98,6 +98,8 @@ class TopicRows:
         self.fields = fields
         self.lacks_registry = False
         """Some values begin like those with a schema id, and no registry is known."""
+        self.invalid_sample = ""
+        """Why a sampled value that begins like a JSON object is unreadable."""
         self._database = database
         self._schemas = schemas
         self._checks_all = checks_all
@@ -125,8 +127,13 @@ class TopicRows:
         documents, _ = self._documents(chunk, masked)
         places = zip(chunk.partitions.tolist(), chunk.offsets.tolist(), strict=True)
         for document, place in zip(documents.to_list(), places, strict=True):
-            if document and (parsed := parse_object(document)) is not None:
+            parsed = parse_object(document or b"")
+            if parsed is None and (sound := repaired(document or b"")) is not None:
+                parsed = parse_object(sound.document)
+            if parsed is not None:
                 self.fields.observe(parsed, place)
+            elif document and document.lstrip().startswith(b"{"):
+                self.invalid_sample = self.invalid_sample or why_unreadable(document)
 
     def convert(
         self,
@@ -153,15 +160,42 @@ class TopicRows:
             extra["header_pairs"], has_repeated = _header_pairs(sections)
         if not self.reads_fields:
             return ConvertedChunk(self._run(self._select(_Checks.NONE), chunk, extra)[1], unreadable, has_repeated, {})
+        arrays, is_unreadable, lost_times = self._parsed(chunk, documents, extra, checks_names)
+        reasons = dict.fromkeys(np.flatnonzero(is_unreadable).tolist(), NOT_AN_OBJECT)
+        if reasons and (sound := self._repaired(documents, reasons)) is not None:
+            arrays, _, lost_times = self._parsed(chunk, sound, extra, checks_names)
+        return ConvertedChunk(arrays, unreadable | reasons, has_repeated, lost_times)
+
+    def _repaired(self, documents: BinaryColumn, reasons: dict[int, str]) -> BinaryColumn | None:
+        """Return the documents with those repaired whose needed fields are sound; None if there are no such documents.
+        Removes their rows from `reasons`, and makes the first other reason exact: only that reason is shown."""
+        needed = self.fields.lower_names | {column.field.lower() for column in self.layout.fields}
+        replaced, is_first = {}, True
+        for row in list(reasons):
+            document = documents.data[documents.bounds[row] : documents.bounds[row + 1]].tobytes()
+            if (sound := repaired(document)) is None:
+                reasons[row], is_first = why_unreadable(document) if is_first else NOT_AN_OBJECT, False
+            elif names := [name for name in sound.damage if self.fields.needs_all or name.lower() in needed]:
+                reasons[row] = f"the field {names[0]!r} has {sound.damage[names[0]]}"
+            else:
+                replaced[row] = sound.document
+                del reasons[row]
+        if not replaced:
+            return None
+        return BinaryColumn.from_list([replaced.get(row, stored) for row, stored in enumerate(documents.to_list())])
+
+    def _parsed(
+        self, chunk: RecordChunk, documents: BinaryColumn, extra: dict[str, Any], checks_names: bool
+    ) -> tuple[list[Any], NDArray[np.bool_], dict[int, str]]:
+        """Return what `_verified` does, for documents of any kind."""
         may_be_object = _BEGINS_OBJECT[_first_bytes(documents)]
-        extra["document"] = documents._replace(is_present=documents.is_present & may_be_object)
+        extra = extra | {"document": documents._replace(is_present=documents.is_present & may_be_object)}
         if not (self._schema_ids and self.fields.is_all_from_schemas):
             extra["is_long"] = field_sql.rows_with_long_numbers(documents).view(np.int8)
         arrays, is_unreadable, lost_times = self._verified(chunk, extra, checks_names)
         if self.fields.shapes:
             is_unreadable |= documents.is_present & ~may_be_object
-        unreadable |= dict.fromkeys(np.flatnonzero(is_unreadable).tolist(), _NOT_AN_OBJECT)
-        return ConvertedChunk(arrays, unreadable, has_repeated, lost_times)
+        return arrays, is_unreadable, lost_times
 
     def _verified(
         self, chunk: RecordChunk, extra: dict[str, Any], checks_names: bool
@@ -213,7 +247,9 @@ class TopicRows:
             replaced[row] = None
             return
         self.fields.observe(parsed, (int(chunk.partitions[row]), int(chunk.offsets[row])))
-        if (quoted := with_long_numbers_quoted(document)) != document:
+        respelt = self.fields.respelt(parsed)
+        quoted = with_long_numbers_quoted(document if respelt is None else json_text(respelt).encode())
+        if quoted != document:
             replaced[row] = quoted
 
     def _run(self, select: str, chunk: RecordChunk, extra: dict[str, Any]) -> tuple[Any, list[Any]]:
@@ -345,9 +381,10 @@ def rows_view(layout: RowLayout, stream: str, *, is_latest: bool) -> str:
 
 
 def _as_text(blob: str) -> str:
-    """UTF-8 as it is; other bytes with \\xNN escapes."""
+    """UTF-8 as it is; other bytes with \\xNN escapes, as are binary integers whose bytes happen to be UTF-8."""
     text = f"decode({blob}, 'replace')"
-    return f"CASE WHEN encode({text}) = {blob} THEN {text} ELSE CAST({blob} AS VARCHAR) END"
+    is_binary = rf"if(octet_length({blob}) IN (4, 8), regexp_matches({text}, '[\x00-\x08\x0e-\x1f]'), false)"
+    return f"CASE WHEN encode({text}) = {blob} AND NOT {is_binary} THEN {text} ELSE CAST({blob} AS VARCHAR) END"
 
 
 _RECORD_VALUES: Final = {
