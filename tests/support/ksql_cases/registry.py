@@ -2,6 +2,7 @@
 
 import collections
 import itertools
+import re
 
 from support.ksql_cases.cases import dumps
 
@@ -49,6 +50,18 @@ class Registry:
         return record_schemas._of_id(self, number).codec.indexed_class(indexes)[0]
 
 
+def named_id(case, topic, part):
+    """Return the id that the topic's statement expects, if the case gives its schemas no ids."""
+    if any(key.endswith("SchemaId") for other in case["topics"] for key in other):
+        return None
+    for text in case["statements"]:
+        name = re.search(r"(?i)kafka_topic *= *'(.*?)'", text) or re.match(r"(?i)CREATE \w+ (\w+)", text)
+        number = re.search(rf"(?i){part}_schema_id *= *'?(\d+)", text)
+        if name and number and name[1] == topic["name"]:
+            return int(number[1])
+    return None
+
+
 def register_topics(case, registry):
     text = " ".join(case["statements"]).upper()
     for topic in case.get("topics", ()):
@@ -66,4 +79,4 @@ def register_topics(case, registry):
                 references.append(SchemaReference(reference["name"], reference["name"], 1))
             body = schema if named == "PROTOBUF" else dumps(schema)
             source = SchemaSource(SCHEMA_TYPES[named], body, tuple(references))
-            registry.add(f"{topic['name']}-{part}", source, topic.get(f"{part}SchemaId"))
+            registry.add(f"{topic['name']}-{part}", source, topic.get(f"{part}SchemaId") or named_id(case, topic, part))

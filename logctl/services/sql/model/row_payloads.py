@@ -105,7 +105,8 @@ def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, omit_nulls: boo
         fields = {name.lower(): (name, member) for name, member in theirs.fields()}
         pairs = ((value[name], member, *fields[name.lower()]) for name, member in ours.fields())
         items = {name: _respelled(item, member, other, omit_nulls) for item, member, name, other in pairs}
-        kept = {name: item for name, item in items.items() if item is not None or not omit_nulls}
+        omitted = items if omit_nulls else theirs.defaulted
+        kept = {name: item for name, item in items.items() if item is not None or name not in omitted}
         return dict.fromkeys(theirs.null_filled) | kept
     members = (ours.members[0], theirs.members[0])
     if ours.kind == "ARRAY":

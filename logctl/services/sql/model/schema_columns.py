@@ -200,10 +200,14 @@ def _is_avro_entry(avro: AvroType) -> bool:
 
 
 def _with_avro_defaults(struct: ColumnType, record: AvroType) -> ColumnType:
-    fields = [field for field in record.fields if field.default is NO_DEFAULT]
-    nullable = [field.name for field in fields if any(branch.kind == "null" for branch in field.type.members)]
-    required = tuple(field.name for field in fields if field.name not in nullable)
-    return struct._replace(required=required, null_filled=tuple(nullable))
+    nullable = {field.name for field in record.fields if any(branch.kind == "null" for branch in field.type.members)}
+    with_default = [field.name for field in record.fields if field.default is not NO_DEFAULT]
+    without_default = [field.name for field in record.fields if field.default is NO_DEFAULT]
+    return struct._replace(
+        required=tuple(name for name in without_default if name not in nullable),
+        null_filled=tuple(name for name in without_default if name in nullable),
+        defaulted=tuple(name for name in with_default if name not in nullable),
+    )
 
 
 def _connect_index(field: tuple[str, Any]) -> int:

@@ -19,6 +19,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.services.sql.model.continuous.event_time import EventTime
+from logctl.services.sql.model.continuous.output import passes_key_on
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.database import quote_name
@@ -116,7 +117,7 @@ def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
     expressions = [*plan.outputs, *plan.group_by, plan.where, *(call.argument for call in plan.aggregates)]
     expressions += [key for join in plan.joins for key in (join.left_key, join.right_key)]
     text = " ".join(expression.sql for expression in expressions if expression is not None)
-    fields = {"ROWTIME": "BIGINT"}
+    fields = {"ROWTIME": "BIGINT"} | ({"_key": "BLOB"} if passes_key_on(plan) else {})
     optional = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"} | {c.name: c.type for c in relation.columns}
     if relation.window_size_ms is not None:
         fields |= {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}

@@ -21,7 +21,7 @@ class ColumnType(NamedTuple):
 
     The other fields describe a registered schema. `has_connect_form`: as Kafka Connect has them, a MAP is an array of
     records with `key` and `value`, and a date or time is a number. `required`: the fields that need a value.
-    `null_filled`: the other fields without a default."""
+    `null_filled`: the other fields without a default. `defaulted`: the fields that take their default for a null."""
 
     kind: str
     members: tuple[ColumnType, ...] = ()
@@ -31,6 +31,7 @@ class ColumnType(NamedTuple):
     has_connect_form: bool = False
     required: tuple[str, ...] = ()
     null_filled: tuple[str, ...] = ()
+    defaulted: tuple[str, ...] = ()
 
     @property
     def is_nested(self) -> bool:
