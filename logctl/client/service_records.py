@@ -135,6 +135,11 @@ def _is_sql_record(key: bytes, value: bytes | None) -> bool:
     return bool(key) and _has_fields(value, {"version"})
 
 
+def _is_sql_changelog_record(key: bytes, value: bytes | None) -> bool:
+    """The key has the numbers of a step and of a part."""
+    return re.fullmatch(rb"\d+:\d+/\d+", key) is not None
+
+
 def _connect_names(word: str) -> str:
     """Also the names that a dedicated MirrorMaker gives to the topics of its workers."""
     return rf"(.*[-_.])?connect([-_.].*)?[-_.]{word}(s|es)?|(.*\.)?mm2-{word}s?\..+\.internal"
@@ -163,6 +168,13 @@ SERVICE_FORMATS: Final = (
         "sql definitions", "logctl SQL's definitions", "_logctl_sql_definitions", _is_sql_record, is_renamable=False
     ),
     ServiceFormat("sql status", "logctl SQL's query states", "_logctl_sql_status", _is_sql_record, is_renamable=False),
+    ServiceFormat(
+        "sql changelog",
+        "a logctl SQL query's state",
+        r"_logctl_changelog_\w+",
+        _is_sql_changelog_record,
+        is_renamable=False,
+    ),
     _mirror_maker_format(HEARTBEATS_ROLE, r"(.+\.)?heartbeats"),
     _mirror_maker_format(CHECKPOINTS_ROLE, r".+\.checkpoints\.internal"),
     _mirror_maker_format(OFFSET_SYNCS_ROLE, r"(.+\.)?mm2-offset-syncs\..+\.internal"),

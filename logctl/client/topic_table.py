@@ -57,14 +57,17 @@ class TableOutdated(OperationFailed):
     """The reader may have missed changes, and must load the table again."""
 
 
-def create_table(cluster: Cluster, topic: str, deadline: Deadline, settings: Mapping[str, str] | None = None) -> bool:
-    """Create the topic unless it exists, with a replica on up to three brokers. Returns whether it was created."""
+def create_table(
+    cluster: Cluster, topic: str, deadline: Deadline, settings: Mapping[str, str] | None = None, least_replicas: int = 1
+) -> bool:
+    """Create the topic unless it exists, with a replica on up to three brokers, or with `least_replicas` if these are
+    more. Returns whether it was created."""
     check_name(topic)
     metadata = cluster.refresh(deadline, (topic,))
     if metadata.topics[0].error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
         return False
     configs = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false", **(settings or {})}
-    replicas = min(_REPLICAS, len(metadata.brokers))
+    replicas = max(least_replicas, min(_REPLICAS, len(metadata.brokers)))
     result = create_topics(cluster, [TopicCreation(topic, 1, replicas, configs)], deadline)[topic]
     if isinstance(result, LogctlError) and result.kafka_name != "TOPIC_ALREADY_EXISTS":
         raise result

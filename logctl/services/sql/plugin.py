@@ -79,6 +79,14 @@ PLUGIN = Plugin(
             loss="the states and counters of the queries are lost until the SQL service reports them again",
             growth="the SQL service needs this topic to have exactly one partition, and will fail to start",
         ),
+        StateTopic(
+            role="sql changelog",
+            pattern=r"_logctl_changelog_\w+",
+            text="the state of a continuous SQL query",
+            loss="the query cannot survive a takeover or the loss of its state folder until the SQL service has "
+            "written the state again",
+            growth="the SQL service uses only the first partition",
+        ),
     ),
     query_fields=(
         QueryField(

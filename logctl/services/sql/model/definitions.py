@@ -22,7 +22,7 @@ from logctl.services.sql.model.continuous.plan import (
     SqlRelation,
 )
 from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, FormerRule, QueryRules
-from logctl.services.sql.model.status import query_group
+from logctl.services.sql.model.status import CHANGELOG_PREFIX, query_group
 
 DEFINITIONS_TOPIC: Final = "_logctl_sql_definitions"
 RELATION_PREFIX: Final = "relation:"
@@ -58,6 +58,11 @@ class QueryDefinition(NamedTuple):
     def group_id(self) -> str:
         """The group that holds the query's positions. The transactional id is the same text."""
         return query_group(self.id)
+
+    @property
+    def changelog_topic(self) -> str:
+        """The topic in which the SQL service saves the query's state, if the query has any."""
+        return CHANGELOG_PREFIX + self.id
 
     @property
     def input_topics(self) -> tuple[str, ...]:

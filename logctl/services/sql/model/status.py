@@ -12,6 +12,9 @@ from typing import Final, Literal, NamedTuple, get_args
 STATUS_TOPIC: Final = "_logctl_sql_status"
 ELECTION_GROUP: Final = "logctl-sql"
 """The only member of this group is the instance that runs the queries."""
+CHANGELOG_PREFIX: Final = "_logctl_changelog_"
+"""Before a query's id. A changelog holds the inputs' data, so an ACL for the prefix `_logctl_sql` must not open it."""
+CHANGELOG_OPERATIONS: Final = ("create", "read", "write", "describe-configs", "delete")
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
 _GROUP_PREFIX: Final = "logctl-sql-"
@@ -33,6 +36,12 @@ def query_of_group(group: str) -> str | None:
     return query_id if query_id.startswith(("CSAS_", "CTAS_", "INSERTQUERY_")) and query_id != group else None
 
 
+def changelog_grant(principal: str) -> str:
+    """Return the command, in backticks, that gives the service its rights on all changelogs."""
+    operations = " ".join(f"--operation {operation}" for operation in CHANGELOG_OPERATIONS)
+    return f"`logctl acl grant --principal {principal} {operations} --topic {CHANGELOG_PREFIX} --pattern prefixed`"
+
+
 def skip_advice(query_id: str) -> str:
     """How to get past a record with a wrong time."""
     return (
@@ -43,7 +52,8 @@ def skip_advice(query_id: str) -> str:
 
 class QueryStatus(NamedTuple):
     """The counters cover the query's whole life. `first_unreadable`: partition, offset and reason, as text. `problem`
-    and `advice` explain the states waiting and failed."""
+    and `advice` explain the states waiting and failed. `is_state_saved`: the changelog has all committed state, in
+    `changelog_bytes`; None if the query has no state or has not run. `changelog_problem` does not stop the query."""
 
     id: str
     state: QueryState
@@ -60,6 +70,10 @@ class QueryStatus(NamedTuple):
     watermark_ms: int | None = None
     problem: str | None = None
     advice: str | None = None
+    is_state_saved: bool | None = None
+    changelog_bytes: int | None = None
+    changelog_problem: str | None = None
+    changelog_advice: str | None = None
 
     def is_stale(self, now_ms: int) -> bool:
         """Whether no instance looks after the query: its instance has stopped, or the heartbeats have."""
@@ -86,6 +100,9 @@ def parse_status(value: bytes | None) -> QueryStatus | None:
         and all(isinstance(text, str) for text in (status.id, status.instance))
         and all(isinstance(text, str | None) for text in (status.first_unreadable, status.problem, status.advice))
         and all(isinstance(count, int) for count in (*counts, status.state_rows, status.watermark_ms or 0))
+        and all(isinstance(text, str | None) for text in (status.changelog_problem, status.changelog_advice))
+        and isinstance(status.is_state_saved, bool | None)
+        and isinstance(status.changelog_bytes, int | None)
         and isinstance(status.records_per_s, int | float)
     )
     return status if is_valid else None

@@ -2,16 +2,17 @@
 
 Theory of operation
 -------------------
-A step commits twice: first its state, its checkpoint and its results on the local disk, then the results and the
-checkpoint in one Kafka transaction. Kafka's checkpoint is the truth. It is stored as the metadata of the group's
-offsets: each partition has its own progress, and the first partition also has the fields of the whole query.
+A step commits twice: first its state, its checkpoint and its outbox on the local disk, then the checkpoint and the
+outbox (the results and the changelog's entry) in one Kafka transaction. Kafka's checkpoint is the truth. It is stored
+as the metadata of the group's offsets: each partition has its own progress, and the first partition also has the fields
+of the whole query.
 
 Each checkpoint has a random token, and holds its predecessor's. Step numbers would not do: two instances can each take
 a step 6, with different records.
 
     local token    = committed token    the state is current
-    local previous = committed token    the step was not committed in Kafka: its results are sent from the outbox
-    anything else                       the state is of no use, and is rebuilt
+    local previous = committed token    the step was not committed in Kafka: the outbox is sent again
+    anything else                       the state is of no use, and is restored from the changelog
 """
 
 from __future__ import annotations
@@ -24,19 +25,21 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.positions import TopicPartition
+from logctl.services.sql.model.continuous.changelog import ChangelogPosition
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 
-VERSION: Final = 1
+VERSION: Final = 2
+"""Version 1 has no changelog."""
 _REASON_CHARACTERS: Final = 240
-"""Offset metadata may have 4,096 bytes by default, and JSON takes up to 12 for a character."""
+"""Offset metadata may have 4,096 bytes by default, and JSON takes up to 6 for a character."""
 
 
 class PartitionProgress(NamedTuple):
-    """`offset`: the next to read. The state depends on the `replay_records` records from `replay_offset` on.
-    `derived_offset`: from here on the records were read as results of queries, which a rebuild repeats; -1 if never."""
+    """`offset`: the next to read. `derived_offset`: from here on the records were read as results of queries; -1 if
+    never. In a checkpoint with a fingerprint, the state depends on `replay_records` records from `replay_offset` on."""
 
     offset: int
-    replay_offset: int
+    replay_offset: int = 0
     replay_records: int = 0
     derived_offset: int = -1
 
@@ -53,7 +56,8 @@ class QueryTotals(NamedTuple):
 
 
 class QueryCheckpoint(NamedTuple):
-    """`sink_id`: the id of the topic that has the results. A rebuild must reproduce `fingerprint`."""
+    """`sink_id`: the id of the topic that has the results. Only a query that began with version 1 has a
+    `fingerprint`, until its changelog is complete: a rebuild from the inputs must reproduce the fingerprint."""
 
     partitions: Mapping[TopicPartition, PartitionProgress]
     sink_id: str
@@ -61,8 +65,9 @@ class QueryCheckpoint(NamedTuple):
     previous: str = ""
     step: int = 0
     watermark_ms: int | None = None
-    fingerprint: StateFingerprint = StateFingerprint()
+    fingerprint: StateFingerprint | None = None
     totals: QueryTotals = QueryTotals()
+    changelog: ChangelogPosition | None = None
 
     @property
     def offsets(self) -> dict[TopicPartition, int]:
@@ -93,7 +98,8 @@ def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, OffsetAndMet
         if partition == head:
             fields |= {**checkpoint._asdict(), "partitions": len(checkpoint.partitions)}
             fields["totals"] = checkpoint.totals._asdict()
-        offsets[partition] = OffsetAndMetadata(progress.offset, json.dumps(fields, separators=(",", ":")))
+        text = json.dumps(fields, separators=(",", ":"), ensure_ascii=False)
+        offsets[partition] = OffsetAndMetadata(progress.offset, text.encode(errors="backslashreplace").decode())
     return offsets
 
 
@@ -111,9 +117,10 @@ def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryC
             partition: PartitionProgress(*(int(document[name]) for name in PartitionProgress._fields))
             for partition, document in documents.items()
         }
-        fields = {name: head[name] for name in QueryCheckpoint._fields}
-        fields |= {"totals": QueryTotals(**head["totals"]), "fingerprint": StateFingerprint(*head["fingerprint"])}
-        fields["partitions"] = partitions
+        fields = {name: head[name] for name in QueryCheckpoint._fields if name != "changelog"}
+        fields |= {"partitions": partitions, "totals": QueryTotals(**head["totals"])}
+        fields["fingerprint"] = head["fingerprint"] and StateFingerprint(*head["fingerprint"])
+        fields["changelog"] = head.get("changelog") and ChangelogPosition.from_json(head["changelog"])
         checkpoint = QueryCheckpoint(**fields)
     except NewerCheckpoint:
         raise
@@ -143,7 +150,7 @@ class QueryRecovery(Enum):
 def recovery_for(
     local: QueryCheckpoint | None, committed: QueryCheckpoint | None, *, has_outbox: bool, reported_read: int
 ) -> QueryRecovery:
-    """`has_outbox`: the local step's results are still in the outbox, so its commit was not confirmed.
+    """`has_outbox`: the local step's records are still in the outbox, so its commit was not confirmed.
     `reported_read`: the count of records in the query's last status, which outlives the offsets."""
     if committed is None:
         if local is None or not local.totals.read:
@@ -153,6 +160,6 @@ def recovery_for(
     if local is not None and local.token == committed.token:
         return QueryRecovery.CONTINUE
     if local is not None and local.previous == committed.token:
-        has_results = has_outbox or local.totals.written == committed.totals.written
-        return QueryRecovery.RESEND if has_results else QueryRecovery.REBUILD
+        has_nothing_to_send = local.totals.written == committed.totals.written and local.changelog is None
+        return QueryRecovery.RESEND if has_outbox or has_nothing_to_send else QueryRecovery.REBUILD
     return QueryRecovery.REBUILD

@@ -1,4 +1,4 @@
-"""A query's side of Kafka: its topics, its committed offsets, and the transactions that write results and offsets."""
+"""A query's side of Kafka: its topics, its committed offsets, and the transactions that commit its steps."""
 
 from __future__ import annotations
 
@@ -114,8 +114,10 @@ class QueryCommitter:
     def is_renewal_due(self) -> bool:
         return self._renewal.expired
 
-    def commit(self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = ()) -> None:
-        """Offsets that have not changed are committed only as often as their retention requires."""
+    def commit(
+        self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = (), changelog: Sequence[NewRecord] = ()
+    ) -> None:
+        """`records`: the results. Unchanged offsets are committed only as often as their retention requires."""
         offsets, is_renewal = offsets_of(checkpoint), self.is_renewal_due
         changed = {key: found for key, found in offsets.items() if is_renewal or found != self._committed.get(key)}
         partitions_count = self.check_sink(checkpoint) if records else 0
@@ -123,6 +125,9 @@ class QueryCommitter:
         with self._transactions.aborting():
             if records:
                 self._produce(records, partitions_count)
+            for number, record in enumerate(changelog, 1):
+                self._transactions.topic(self._query.changelog_topic, Deadline(TIMEOUT_S)).add(record, number, 0)
+            self._transactions.flush()
             self._send_offsets(changed)
             self._transactions.commit()
         self._committed = offsets
@@ -135,7 +140,6 @@ class QueryCommitter:
         partitions = {key: topic_partition(sink, key, partitions_count) for key in {record.key for record in records}}
         for number, record in enumerate(records, 1):
             add(record, number, partitions[record.key])
-        self._transactions.flush()
 
     def _send_offsets(self, offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> None:
         self._transactions.send_offsets(

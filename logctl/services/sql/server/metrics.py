@@ -61,15 +61,26 @@ class SqlMetrics(ServiceMetrics):
         )
         failures = Family("logctl_sql_query_failures_total", "counter", "Times that the SQL query failed.", _QUERY)
         rows = Family("logctl_sql_query_state_rows", "gauge", "Rows in the query's local state.", _QUERY)
+        saved = Family(
+            "logctl_sql_query_state_saved",
+            "gauge",
+            "1 while the query's changelog has all its state, and else 0.",
+            _QUERY,
+        )
+        size = Family("logctl_sql_query_changelog_bytes", "gauge", "Bytes that a restore of the state reads.", _QUERY)
         for worker in workers:
             status = worker.status
+            if status.is_state_saved is not None:
+                saved.add(status.is_state_saved, status.id)
+            if status.changelog_bytes is not None:
+                size.add(status.changelog_bytes, status.id)
             read.add(status.read, status.id)
             written.add(status.written, status.id)
             for reason, field in _SKIPPED.items():
                 skipped.add(getattr(status, field), status.id, reason)
             failures.add(worker.failures, status.id)
             rows.add(status.state_rows, status.id)
-        yield from (read, written, skipped, failures, rows)
+        yield from (read, written, skipped, failures, rows, saved, size)
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:
         """The ends come from the cluster, because a paused or failed query reads nothing while its lag grows."""

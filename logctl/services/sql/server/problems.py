@@ -23,6 +23,14 @@ class QueryFailed(OperationFailed):
     """The query cannot go on with exact results. Without a hint, the advice is to start it anew."""
 
 
+class StateLost(OperationFailed):
+    """The instance has no current state, and cannot recover it. `is_final`: waiting cannot help."""
+
+    def __init__(self, reason: str, *, is_final: bool = True) -> None:
+        super().__init__(f"the query's local state is missing or outdated, and {reason}")
+        self.is_final = is_final
+
+
 class QueryProblem(NamedTuple):
     """`is_final`: trying again cannot help."""
 
@@ -37,8 +45,13 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal
         error = error.cause
     if isinstance(error, QueryFailed):
         return QueryProblem(error.message, error.hint or restart_advice(query), is_final=True)
+    if isinstance(error, StateLost):
+        advice = "if another instance still has the query's state folder, run only that instance, and the query goes on"
+        return QueryProblem(error.message, f"{advice}; otherwise {restart_advice(query)}", error.is_final)
     if isinstance(error, OffsetsGone | LogTruncated | TopicCreatedAgain):
         return QueryProblem(error.message, restart_advice(query), is_final=True)
+    if isinstance(error, LogctlError) and error.resource_name == query.changelog_topic:
+        return QueryProblem(f"the query's changelog cannot be written: {error.message}", error.hint or _RETRIED)
     if isinstance(error, LogctlError):
         return _missing_right(error, query, principal or "PRINCIPAL") or _cluster_problem(error, query)
     first_line = str(error).partition("\n")[0]
@@ -48,7 +61,7 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal
     if isinstance(error, OSError | duckdb.IOException | duckdb.FatalException | duckdb.TransactionException):
         advice = (
             f"check the disk and its free space; {_RETRIED}. If the state folder {folder} is damaged, delete the "
-            "folder to rebuild the state"
+            "folder to restore the state from the changelog"
         )
         return QueryProblem(f"the query's local state cannot be used: {first_line}", advice)
     advice = f"read the SQL service's log with `logctl service logs`; to try again, pause and resume query {query.id}"

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Any, Final
 
 import duckdb
 
@@ -20,13 +21,16 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
+from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogWriter
+from logctl.services.sql.model.continuous.changelog_entries import StateMismatch, restore_state
 from logctl.services.sql.model.continuous.event_time import NO_TIME
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
-from logctl.services.sql.model.continuous.replay import StateFingerprints, highest_stream_time_ms, horizon_ms
+from logctl.services.sql.model.continuous.replay import StateFingerprints, highest_stream_time_ms
 from logctl.services.sql.model.definitions import QueryDefinition, plan_of
 from logctl.services.sql.model.schemas import SqlSchemas
-from logctl.services.sql.model.status import QueryState
+from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryState, QueryStatus
 from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import (
     PartitionProgress,
     QueryCheckpoint,
@@ -38,11 +42,20 @@ from logctl.services.sql.server.checkpoint import (
 )
 from logctl.services.sql.server.commits import TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.server.inputs import QueryInputs, StepInput, StepLimits, count_records
-from logctl.services.sql.server.problems import QueryFailed, QueryProblem
-from logctl.services.sql.server.rebuild import QueryEngineParts, replay, replay_spans
-from logctl.services.sql.server.replay_marks import QueryProgress, ReplayMark, advanced, moved_to, replayed_topics
+from logctl.services.sql.server.problems import QueryFailed, QueryProblem, StateLost
+from logctl.services.sql.server.rebuild import (
+    QueryEngineParts,
+    RebuildImpossible,
+    replay,
+    replay_spans,
+    with_replay_spans,
+)
 from logctl.services.sql.server.state_folder import QueryStore
 from logctl.wire.records import NewRecord
+
+CHANGELOG_CHECK_S: Final = 30.0
+
+_OUTDATED: Final = "the query's local state store is missing or outdated"
 
 Announce = Callable[[QueryState | None, str], None]
 """Takes the state that the query enters, if any, and a message for the log."""
@@ -68,6 +81,9 @@ class QueryRun:
         except UsageError as error:
             advice = "run the SQL service with the version of logctl that created the query"
             raise QueryFailed(f"this logctl cannot run the query's statement: {error.message}", advice) from None
+        if reserved := [topic for _, topic in query.topic_rights if topic.startswith(CHANGELOG_PREFIX)]:
+            message = f"the query may not use topic {reserved[0]}, whose name is reserved for the state of a query"
+            raise QueryFailed(message, f"run `logctl sql query terminate {query.id}`")
         self.state_rows = 0
         self._cluster = cluster
         self._query = query
@@ -78,9 +94,9 @@ class QueryRun:
         self._chains = chains
         self._limit_ms: int | None = None
         self._store: QueryStore | None = None
-        self._mark: ReplayMark | None = None
+        self._changelog = ChangelogTopic(cluster, query, lifetime)
         self._idle: frozenset[TopicPartition] = frozenset()
-        self._interval = self._count_age = Deadline(0.0)
+        self._interval = self._count_age = self._changelog_age = Deadline(0.0)
 
     def close(self) -> None:
         if self._store is not None:
@@ -92,8 +108,8 @@ class QueryRun:
 
     # -- recovery ----------------------------------------------------------------------------------------------------
 
-    def open(self, memory_bytes: int, reported_read: int, announce: Announce) -> None:
-        """`reported_read`: the count of records in the query's last status."""
+    def open(self, memory_bytes: int, reported: QueryStatus, announce: Announce) -> None:
+        """`reported`: the query's last status, perhaps from another instance."""
         partitions = input_partitions(self._cluster, self._query, self._deadline())
         self._store = store = QueryStore(self._folder, memory_bytes)
         if store.damage is not None:
@@ -101,7 +117,7 @@ class QueryRun:
         self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, store.outbox.records_count)
         committed, local = self._committer.read_checkpoint(partitions), store.found_checkpoint()
         outbox = None if local is None else store.outbox.read(local.token)
-        recovery = recovery_for(local, committed, has_outbox=outbox is not None, reported_read=reported_read)
+        recovery = recovery_for(local, committed, has_outbox=outbox is not None, reported_read=reported.read)
         if recovery is QueryRecovery.IMPOSSIBLE:
             raise QueryFailed(
                 f"the offsets of group {self._query.group_id} have expired, or were deleted or reset, so the "
@@ -111,15 +127,25 @@ class QueryRun:
             self._start(store, partitions)
         elif recovery is QueryRecovery.REBUILD:
             assert committed is not None
-            self._rebuild(store, committed, announce)
+            self._recover(store, committed, announce)
         else:
             assert local is not None
-            self.checkpoint, self._mark = local, store.found_mark()
+            # Another instance may have given up the changelog, failed to restore it, or written further entries.
+            is_continued = recovery is QueryRecovery.RESEND or (committed and committed.changelog == local.changelog)
+            is_doubted = reported.is_state_saved is False and local.changelog and local.changelog.complete
+            self.checkpoint = local if is_continued and not is_doubted else local._replace(changelog=None)
             self._open_pipeline(store)
         if recovery is QueryRecovery.RESTORE_OFFSETS:
             announce(None, "the query's committed offsets were deleted or reset; restoring them from the local state")
         self._committer.check_sink(self.checkpoint)
-        self._committer.commit(self.checkpoint, outbox if outbox and recovery is QueryRecovery.RESEND else ())
+        if not self._check_changelog((committed or self.checkpoint).step):
+            announce(None, f"{self._changelog.lost().message}; the query continues with its local state")
+            self.checkpoint = self.checkpoint._replace(changelog=None)
+        if committed and outbox and recovery is QueryRecovery.RESEND:
+            results_count = self.checkpoint.totals.written - committed.totals.written
+            self._commit(self.checkpoint, outbox[:results_count], outbox[-1].value)
+        else:
+            self._commit(self.checkpoint)
         store.outbox.clear()
         self._highest_ms = highest_stream_time_ms(store.database, self._plan)
         self._inputs = QueryInputs(
@@ -128,9 +154,12 @@ class QueryRun:
         self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
 
     def _open_pipeline(self, store: QueryStore) -> None:
-        pipeline = QueryPipeline(store.database, self._plan, self._schemas)
-        fingerprints = StateFingerprints(store.database, self._plan)
-        self._parts = QueryEngineParts(self._plan, store.database, pipeline, fingerprints)
+        self._pipeline = QueryPipeline(store.database, self._plan, self._schemas)
+        self._writer = ChangelogWriter(store.database, self._pipeline.state_changes)
+        self._has_state = bool(self._pipeline.state_changes.tables)
+        self._fingerprints: StateFingerprints | None = None
+        if self.checkpoint.fingerprint is not None and self._has_state:
+            self._fingerprints = StateFingerprints(store.database, self._plan)
 
     def _start(self, store: QueryStore, partitions: Sequence[TopicPartition]) -> None:
         """Compaction may move the first offset of a table, which is no loss before anything was read."""
@@ -139,46 +168,108 @@ class QueryRun:
         tables = [partition for partition in partitions if partition[0] not in streams]
         for partition, held in ranges(self._cluster, tables, True, self._deadline()).items():
             starts[partition] = max(starts[partition], held.first)
-        progress = {partition: PartitionProgress(offset, offset) for partition, offset in starts.items()}
+        progress = {partition: PartitionProgress(offset) for partition, offset in starts.items()}
         self.checkpoint = QueryCheckpoint(progress, self._committer.sink_id(), new_token())
         store.discard()
         self._open_pipeline(store)
         store.save(self.checkpoint)
 
-    def _rebuild(self, store: QueryStore, committed: QueryCheckpoint, announce: Announce) -> None:
-        """The database has no checkpoint until it is complete, so an interrupted rebuild starts over."""
+    def _recover(self, store: QueryStore, committed: QueryCheckpoint, announce: Announce) -> None:
+        """Replace a state that is missing or outdated. The database has no checkpoint until it is complete, so an
+        interrupted recovery starts over."""
         self._committer.check_sink(committed)
-        spans = replay_spans(self._cluster, self._plan, committed, self._deadline())
+        position = committed.changelog
+        if position is not None and position.complete is not None:
+            self.checkpoint = committed
+            announce("rebuilding", f"{_OUTDATED}; restoring it from topic {self._changelog.name}")
+            entries = self._changelog.download(position.topic_id, position.complete, committed.step, store.download)
+            store.discard()
+            self._open_pipeline(store)
+            try:
+                restore_state(store.database, self._pipeline.state_changes, entries, position.complete.step)
+            except StateMismatch as error:
+                raise self._changelog.damaged(str(error)) from None
+            store.download.unlink()
+        else:
+            self.checkpoint = committed._replace(changelog=None)  # rebuilt rows get other ids
+            self._open_pipeline(store)
+            try:
+                self._rebuild(store, announce)
+            except RebuildImpossible as error:
+                raise StateLost(f"cannot be rebuilt from the inputs: {error}") from None
+        store.save(self.checkpoint)
+
+    def _rebuild(self, store: QueryStore, announce: Announce) -> None:
+        """Recover without a changelog. A query without state needs only its watermark."""
+        checkpoint, spans = self.checkpoint, {}
+        if self._fingerprints is not None:
+            spans = replay_spans(self._cluster, self._plan, checkpoint, self._deadline())
+        elif self._has_state and checkpoint.totals.read:
+            raise StateLost(f"was not saved completely in topic {self._changelog.name}")
         if spans:
-            records = sum(progress.replay_records for progress in committed.partitions.values())
-            message = (
-                "the query's local state store is missing or outdated; "
-                f"reading up to {records:,} records again to rebuild it"
-            )
-            announce("rebuilding", message)
+            records = sum(progress.replay_records for progress in checkpoint.partitions.values())
+            announce("rebuilding", f"{_OUTDATED}; reading up to {records:,} records again to rebuild it")
         store.discard()
         self._open_pipeline(store)
-        replay(self._cluster, self._parts, committed, spans, self._limits.step_bytes, self._lifetime)
-        store.save(committed)
-        self.checkpoint = committed
+        if self._fingerprints is None:
+            self._pipeline.restore_watermark(checkpoint.watermark_ms)
+        else:
+            parts = QueryEngineParts(self._plan, store.database, self._pipeline, self._fingerprints)
+            replay(self._cluster, parts, checkpoint, spans, self._limits.step_bytes, self._lifetime)
+
+    # -- the changelog -----------------------------------------------------------------------------------------------
+
+    def _check_changelog(self, committed_step: int) -> bool:
+        """Return False if the checkpoint has a changelog that cannot be continued."""
+        self._changelog_age = Deadline(CHANGELOG_CHECK_S if self._has_state else float("inf"))
+        if self._has_state:
+            self._changelog.check()
+        position = self.checkpoint.changelog
+        return position is None or self._changelog.holds(position, committed_step)
+
+    def _next_position(self) -> ChangelogPosition | None:
+        """Return the position at which the next step's entry is written, with a snapshot if one is due."""
+        position, topic = self.checkpoint.changelog, self._changelog
+        if position is None and topic.topic_id is not None:
+            position = self._writer.first_position(topic.topic_id)
+        if position is not None and self._writer.is_snapshot_due(position):
+            return self._writer.with_snapshot(position, topic.offsets().end, self.checkpoint.step + 1, topic.seed)
+        return position
+
+    def changelog_status(self) -> dict[str, Any]:
+        """Return the fields of QueryStatus that describe the changelog."""
+        position, problem = self.checkpoint.changelog, self._changelog.problem
+        return {
+            "is_state_saved": bool(position and position.complete) if self._has_state else None,
+            "changelog_bytes": position and position.needed.stored_bytes,
+            "changelog_problem": problem and problem.text,
+            "changelog_advice": problem and problem.advice,
+        }
 
     # -- steps -------------------------------------------------------------------------------------------------------
 
     def advance(self) -> None:
-        """Wait a moment for records, and take a step if there is anything new."""
+        """Wait a moment for records, and take a step if there is anything new or a snapshot is being written."""
+        if self._changelog_age.expired:
+            if not self._check_changelog(self.checkpoint.step):
+                raise self._changelog.lost()
+            if self.checkpoint.changelog is not None:
+                self._changelog.trim(self.checkpoint.changelog, repeats=True)
         if not self._inputs.has_backlog:
             self._lifetime.pause(self._interval.left_s)
+        position = self._next_position()
         step = self._inputs.next_input()
-        if step.offsets != self.checkpoint.offsets or step.idle - self._idle or self._has_higher_limit(step):
+        has_news = step.offsets != self.checkpoint.offsets or step.idle - self._idle or self._has_higher_limit(step)
+        if has_news or (position and position.snapshot):
             self._interval = Deadline(self._limits.interval_s)
-            self._take_step(step)
+            self._take_step(step, position)
         elif self._committer.is_renewal_due:
             self._committer.check_sink(self.checkpoint)
             self._committer.commit(self.checkpoint)
         self._idle, self._limit_ms = step.idle, step.watermark_limit_ms
         self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
         if self._count_age.expired:
-            self.state_rows, self._count_age = self._parts.pipeline.state_rows(), Deadline(1.0)
+            self.state_rows, self._count_age = self._pipeline.state_rows(), Deadline(1.0)
 
     def obstacle(self) -> QueryProblem | None:
         """Why results are held back although the query takes its steps."""
@@ -191,10 +282,11 @@ class QueryRun:
             return False
         return min(limit_ms, self._highest_ms) > (NO_TIME if watermark_ms is None else watermark_ms)
 
-    def _take_step(self, step: StepInput) -> None:
-        store, before, (plan, database, pipeline, fingerprints) = self._store, self.checkpoint, self._parts
+    def _take_step(self, step: StepInput, position: ChangelogPosition | None) -> None:
+        store, before, pipeline, entry = self._store, self.checkpoint, self._pipeline, None
         assert store is not None
-        database.begin()
+        store.database.begin()
+        self._writer.watch(position)
         result = pipeline.step(
             step.chunks,
             step.offsets,
@@ -203,36 +295,48 @@ class QueryRun:
             derived_offsets=step.derived_offsets,
         )
         records = pipeline.records()
-        fingerprints.add(pipeline.joined_rows)
-        progress = advanced(plan, before.partitions, step.offsets, count_records(step.chunks), step.derived_offsets)
-        checkpoint = before._replace(
-            partitions=self._with_mark(store, progress, result.watermark_ms),
-            token=new_token(),
-            previous=before.token,
-            step=before.step + 1,
-            watermark_ms=result.watermark_ms,
-            fingerprint=fingerprints.current(result.watermark_ms),
+        if position is not None:
+            entry, position = self._writer.entry(position)
+        checkpoint = QueryCheckpoint(
+            {
+                partition: PartitionProgress(offset, derived_offset=step.derived_offsets.get(partition, -1))
+                for partition, offset in step.offsets.items()
+            },
+            before.sink_id,
+            new_token(),
+            before.token,
+            before.step + 1,
+            result.watermark_ms,
             totals=_added(before.totals, result, records),
+            changelog=position,
         )
+        if position is not None and position.complete is not None:
+            self._fingerprints = None
+        if self._fingerprints is not None:
+            self._fingerprints.add(pipeline.joined_rows)
+            progress = with_replay_spans(
+                self._plan, before.partitions, checkpoint.partitions, count_records(step.chunks)
+            )
+            fingerprint = self._fingerprints.current(result.watermark_ms)
+            checkpoint = checkpoint._replace(partitions=progress, fingerprint=fingerprint)
         store.save(checkpoint)
-        if records:
-            store.outbox.write(checkpoint.token, records)
-        database.commit()
-        self._committer.commit(checkpoint, records)
+        if outbox := records if entry is None else [*records, NewRecord(None, entry)]:
+            store.outbox.write(checkpoint.token, outbox)
+        store.database.commit()
+        self._commit(checkpoint, records, entry)
         self.checkpoint, self._highest_ms = checkpoint, result.highest_ms
         store.outbox.clear()
         self._inputs.adapt(len(records))
 
-    def _with_mark(self, store: QueryStore, progress: QueryProgress, watermark_ms: int | None) -> QueryProgress:
-        if (horizon := horizon_ms(self._plan)) is None or not replayed_topics(self._plan, "STREAM"):
-            return progress
-        if self._mark is not None:
-            if watermark_ms is None or watermark_ms < self._mark.time_ms + horizon:
-                return progress
-            progress = moved_to(self._plan, progress, self._mark)
-        self._mark = ReplayMark(highest_stream_time_ms(store.database, self._plan), progress)
-        store.save_mark(self._mark)
-        return progress
+    def _commit(
+        self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = (), entry: bytes | None = None
+    ) -> None:
+        """`entry` is left out if the checkpoint has no changelog."""
+        position = checkpoint.changelog
+        parts = self._changelog.records(checkpoint.step, entry) if position and entry else ()
+        self._committer.commit(checkpoint, records, parts)
+        if position is not None:
+            self._changelog.trim(position)
 
 
 def _added(totals: QueryTotals, result: StepResult, records: Sequence[NewRecord]) -> QueryTotals:

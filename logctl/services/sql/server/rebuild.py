@@ -1,8 +1,12 @@
-"""Rebuilds a query's state from its input topics, up to a committed checkpoint, and proves that it is the same."""
+"""Rebuilds a query's state from its input topics, up to a committed checkpoint, and proves that it is the same.
+
+This serves only the queries that a release without changelogs has started, until their changelog is complete.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Mapping
 from contextlib import closing
 from typing import NamedTuple
 
@@ -16,12 +20,10 @@ from logctl.common.errors import Cancelled
 from logctl.services.sql.model.continuous.event_time import NO_TIME
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.continuous.plan import QueryPlan
-from logctl.services.sql.model.continuous.replay import StateFingerprints
-from logctl.services.sql.server.checkpoint import QueryCheckpoint
+from logctl.services.sql.model.continuous.replay import StateFingerprints, affects_state
+from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint
 from logctl.services.sql.server.commits import TIMEOUT_S
 from logctl.services.sql.server.inputs import count_records, gather
-from logctl.services.sql.server.problems import QueryFailed
-from logctl.services.sql.server.replay_marks import replayed_topics
 
 ReplaySpans = dict[TopicPartition, tuple[int, int]]
 
@@ -33,19 +35,42 @@ class QueryEngineParts(NamedTuple):
     fingerprints: StateFingerprints
 
 
-def _impossible(reason: str) -> QueryFailed:
-    return QueryFailed(f"the query's local state is missing or outdated, and cannot be rebuilt exactly: {reason}")
+class RebuildImpossible(ValueError):
+    """The inputs no longer give the state that the query had."""
+
+
+def replayed_topics(plan: QueryPlan, kind: str) -> set[str]:
+    """The topics of the inputs of this kind that a rebuild needs."""
+    return {relation.topic for relation in plan.inputs if relation.kind == kind and affects_state(plan, relation)}
+
+
+def with_replay_spans(
+    plan: QueryPlan,
+    before: Mapping[TopicPartition, PartitionProgress],
+    after: Mapping[TopicPartition, PartitionProgress],
+    counts: Counter[TopicPartition],
+) -> dict[TopicPartition, PartitionProgress]:
+    """Return the progress after a step that has read `counts` records, with the records that a rebuild needs."""
+    needed, progress = replayed_topics(plan, "STREAM") | replayed_topics(plan, "TABLE"), dict(after)
+    for partition in (partition for partition in after if partition[0] in needed):
+        _, offset, records, _ = before.get(partition, PartitionProgress(0))
+        progress[partition] = after[partition]._replace(
+            replay_offset=offset, replay_records=records + counts[partition]
+        )
+    return progress
 
 
 def replay_spans(cluster: Cluster, plan: QueryPlan, checkpoint: QueryCheckpoint, deadline: Deadline) -> ReplaySpans:
-    """Raises QueryFailed. A table may have lost its first records: the fingerprint decides whether they mattered."""
+    """Raises RebuildImpossible. The fingerprint decides whether the lost first records of a table mattered."""
     held, streams, spans = ranges(cluster, checkpoint.partitions, False, deadline), replayed_topics(plan, "STREAM"), {}
     for (topic, number), progress in checkpoint.partitions.items():
         first, end = held[topic, number]
         if end < progress.offset:
-            raise _impossible(f"partition {number} of topic {topic} has lost offsets {end} to {progress.offset - 1}")
+            raise RebuildImpossible(
+                f"partition {number} of topic {topic} has lost offsets {end} to {progress.offset - 1}"
+            )
         if topic in streams and progress.replay_records and first > progress.replay_offset:
-            raise _impossible(
+            raise RebuildImpossible(
                 f"the state depends on partition {number} of topic {topic} from offset {progress.replay_offset}, and "
                 f"retention or a DeleteRecords request has deleted the records before offset {first}"
             )
@@ -62,7 +87,7 @@ def replay(
     step_bytes: int,
     lifetime: Deadline,
 ) -> None:
-    """Fill an empty database. Raises QueryFailed if the state is not the checkpoint's, and Cancelled."""
+    """Fill an empty database. Raises RebuildImpossible if the state is not the checkpoint's, and Cancelled."""
     plan, database, pipeline, fingerprints = parts
     tables = plan.lookup_topics
     derived = checkpoint.derived_offsets
@@ -96,19 +121,20 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
     streams = replayed_topics(parts.plan, "STREAM")
     for (topic, number), progress in checkpoint.partitions.items():
         if topic in streams and counts[topic, number] != progress.replay_records:
-            raise _impossible(
+            raise RebuildImpossible(
                 f"the query's state depends on {progress.replay_records:,} records of partition {number} "
                 f"of topic {topic}, and compaction has left {counts[topic, number]:,} records"
             )
+    assert checkpoint.fingerprint is not None
     found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
     if found.table_rows != wanted.table_rows:
         topic = " and ".join(sorted(replayed_topics(parts.plan, "TABLE")))
-        raise _impossible(
+        raise RebuildImpossible(
             f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
             f"{found.table_rows:,} rows in the part of the topic that the query had read"
         )
     if found != wanted:
-        raise _impossible(
+        raise RebuildImpossible(
             "replaying the join gives different rows, because records arrived after the matching records had been "
             "joined, or because compaction has removed earlier versions of the table's rows"
         )

@@ -1,10 +1,11 @@
-"""The files of an instance. All of them can be rebuilt while the input topics have the records.
+"""The files of an instance. The state of a query can be restored from its changelog.
 
 STATE_DIR/CLUSTER/N/     one for each instance that runs at the same time; only the user may enter it
   .lock                  held by the instance
   instance               the instance's name in the election
   QUERY/state.duckdb     the pipeline's tables, and the checkpoint that they belong to
-  QUERY/outbox           the results of that checkpoint's step, until Kafka has committed them
+  QUERY/outbox           the results of that checkpoint's step and then its changelog entry, until Kafka has them
+  QUERY/changelog        the downloaded entries, during a restore
 """
 
 from __future__ import annotations
@@ -33,12 +34,10 @@ from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
-    PartitionProgress,
     QueryCheckpoint,
     checkpoint_of,
     offsets_of,
 )
-from logctl.services.sql.server.replay_marks import ReplayMark
 from logctl.wire.records import NewRecord
 
 _OUTBOX_HEADER: Final = struct.Struct(">24sII")
@@ -145,6 +144,8 @@ class QueryStore:
     def __init__(self, folder: Path, memory_bytes: int) -> None:
         folder.mkdir(exist_ok=True, mode=0o700)
         self.outbox = ResultOutbox(folder)
+        self.download = folder / "changelog"
+        self.download.unlink(missing_ok=True)
         self.damage: str | None = None
         self._folder = folder
         self._file = folder / "state.duckdb"
@@ -161,8 +162,8 @@ class QueryStore:
     def _open(self) -> None:
         self.database = open_database(self._folder / "spill", self._file, memory_bytes=self._memory_bytes)
         try:
-            self.database.execute("CREATE TABLE IF NOT EXISTS service_progress AS SELECT '[]' AS offsets, '' AS mark")
-            [(self._offsets, self._mark)] = self.database.execute("FROM service_progress").fetchall()
+            self.database.execute("CREATE TABLE IF NOT EXISTS service_progress AS SELECT '[]' AS offsets")
+            [(self._offsets,)] = self.database.execute("SELECT offsets FROM service_progress").fetchall()
         except BaseException:
             self.database.close()
             raise
@@ -190,16 +191,6 @@ class QueryStore:
         """In the transaction of the step."""
         document = json.dumps([(*partition, found) for partition, found in offsets_of(checkpoint).items()])
         self.database.execute("UPDATE service_progress SET offsets = ?", [document])
-
-    def found_mark(self) -> ReplayMark | None:
-        if not self._mark:
-            return None
-        time_ms, entries = json.loads(self._mark)
-        return ReplayMark(time_ms, {(topic, number): PartitionProgress(*found) for topic, number, found in entries})
-
-    def save_mark(self, mark: ReplayMark) -> None:
-        entries = [(*partition, progress) for partition, progress in mark.partitions.items()]
-        self.database.execute("UPDATE service_progress SET mark = ?", [json.dumps([mark.time_ms, entries])])
 
     def close(self) -> None:
         """An open transaction is rolled back."""

@@ -24,6 +24,7 @@ from logctl.services.runtime.process import Problem, Service
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC, QueryStatus, query_group
 from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.changelog_topic import changelog_query_ids, delete_changelogs
 from logctl.services.sql.server.problems import GRANT_ADVICE
 from logctl.services.sql.server.state_folder import claimed_folder, instance_name, remove_other_queries
 from logctl.services.sql.server.tables import DefinedQueries, DefinitionsFollower, StatusTable
@@ -33,6 +34,8 @@ _TURN_S: Final = 0.1
 _RETRY_S: Final = 0.5
 _STOP_S: Final = 40.0
 """For the steps that are running."""
+_SWEEP_S: Final = 3600.0
+"""Between searches for changelogs that are left over, while no definition changes."""
 _RIGHTS: Final = {
     "TOPIC_AUTHORIZATION_FAILED": f"Read and DescribeConfigs on the topics {DEFINITIONS_TOPIC} and {STATUS_TOPIC}, "
     f"Write on {STATUS_TOPIC}, and Create until both topics exist",
@@ -97,6 +100,7 @@ class QuerySupervisor:
         self._workers: dict[str, QueryWorker] = {}
         self._statuses: StatusTable | None = None
         self._swept: DefinedQueries | None = None
+        self._changelogs_sweep = Deadline(0.0)
         self._threads: list[threading.Thread] = []
         self._crash: BaseException | None = None
 
@@ -197,7 +201,7 @@ class QuerySupervisor:
                 self._swept = None
         if defined is not self._swept:
             remove_other_queries(self._host.folder, {*defined.queries, *defined.unreadable, *self._workers})
-            self._swept = defined
+            self._swept, self._changelogs_sweep = defined, Deadline(0.0)
         try:
             if is_leader:
                 self._lead()
@@ -214,7 +218,7 @@ class QuerySupervisor:
             statuses = StatusTable(self._cluster, self._lifetime)
             if not self._definitions.is_current(self._cluster, self._deadline()):
                 return
-            self._statuses = statuses
+            self._statuses, self._changelogs_sweep = statuses, Deadline(0.0)
         defined, reported = self._definitions.defined, self._statuses.reported
         self._host.chains.define(defined.queries)
         for query in defined.queries.values():
@@ -232,10 +236,28 @@ class QuerySupervisor:
             for query_id, reason in defined.unreadable.items()
         ]
         self._statuses.report([*(worker.status for worker in self.active_workers()), *unreadable])
+        if self._changelogs_sweep.expired:
+            self._sweep_changelogs(defined)
         for query_id in reported.keys() - {*defined.queries, *defined.unreadable, *self._workers}:
             self._delete_group(query_group(query_id))
             self._statuses.remove(query_id)
             self._service.log("terminated", f"Query {query_id} was terminated")
+
+    def _sweep_changelogs(self, defined: DefinedQueries) -> None:
+        """Delete the changelogs of ended queries. The topics are listed before the definitions are found to be current,
+        so no topic belongs to a query that is too new to be known."""
+        known = {*defined.queries, *defined.unreadable, *self._workers}
+        ended, refusals = changelog_query_ids(self._cluster, self._deadline()) - known, []
+        if ended:
+            if (
+                not self._definitions.is_current(self._cluster, self._deadline())
+                or self._definitions.defined is not defined
+            ):
+                return
+            refusals = delete_changelogs(self._cluster, ended, self._deadline())
+        for error in refusals:
+            self._service.log("changelog", f"The changelog of a terminated query stays: {error.message}")
+        self._changelogs_sweep = Deadline(_SWEEP_S)
 
     def _delete_group(self, group: str) -> None:
         """Without the right to delete the group, its offsets expire."""

@@ -22,7 +22,7 @@ from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
 from logctl.services.sql.server.commits import RENEWAL_INTERVAL_S, TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.server.inputs import SMALLEST_STEP_BYTES, StepLimits
-from logctl.services.sql.server.problems import is_out_of_memory, problem_of
+from logctl.services.sql.server.problems import StateLost, is_out_of_memory, problem_of
 from logctl.services.sql.server.query_run import QueryRun
 from logctl.services.sql.server.state_folder import query_folder
 
@@ -65,6 +65,7 @@ class QueryWorker:
         """Of the work on the present definition."""
         self._renewal = Deadline(0.0)
         self._retry_s = _FIRST_RETRY_S
+        self._logged_problem: str | None = None
         self.thread = threading.Thread(target=self._work, name=f"query {query.id}", daemon=True)
 
     def update(self, query: QueryDefinition) -> None:
@@ -103,10 +104,11 @@ class QueryWorker:
             limits = self._settings.limits
             run = QueryRun(Cluster(client), query, schemas, self._folder, limits, lifetime, self._host.chains)
             try:
-                run.open(self._settings.memory_bytes, self.status.read, self._announce)
+                run.open(self._settings.memory_bytes, self.status, self._announce)
                 while not lifetime.cancelled:
                     run.advance()
-                    self._take(run.checkpoint, state_rows=run.state_rows)
+                    self._take(run.checkpoint, state_rows=run.state_rows, **run.changelog_status())
+                    self._log_changelog_problem()
                     if (obstacle := run.obstacle()) is None:
                         self._enter("running")
                     else:
@@ -114,6 +116,12 @@ class QueryWorker:
                     self._retry_s = _FIRST_RETRY_S
             finally:
                 run.close()
+
+    def _log_changelog_problem(self) -> None:
+        problem = self.status.changelog_problem
+        if problem and problem != self._logged_problem:
+            self._host.log("changelog", f"Query {self.query.id}: {problem}; {self.status.changelog_advice}")
+        self._logged_problem = problem
 
     def _announce(self, state: QueryState | None, message: str) -> None:
         self._host.log("recovery", f"Query {self.query.id}: {message}")
@@ -127,6 +135,8 @@ class QueryWorker:
             self._announce(None, "the query ran out of memory, and continues with fewer records at a time")
             return
         self.failures += 1
+        if isinstance(error, StateLost):
+            self.status = self.status._replace(is_state_saved=False, changelog_bytes=None)
         with self._host.new_client() as client:
             problem = problem_of(error, query, self._folder, client.principal)
         if problem.is_final and not isinstance(error, LogctlError) and not is_out_of_memory(error):

@@ -19,6 +19,7 @@ from logctl.client.deadline import Deadline
 from logctl.services.sql.admin import push
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
+from logctl.services.sql.model.status import QueryStatus
 from logctl.services.sql.server import inputs
 from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.inputs import StepLimits
@@ -65,7 +66,7 @@ class ChainCase(ExitStack):
         limits = StepLimits(idle_s=idle_s, interval_s=0)
         query, cluster = self.queries[position], self.enter_context(self.topics.cluster())
         run = QueryRun(cluster, query, None, self.folder / query.id, limits, Deadline(float("inf")), self.chains)
-        self.enter_context(closing(run)).open(DEFAULT_MEMORY_BYTES, 0, lambda *_: None)
+        self.enter_context(closing(run)).open(DEFAULT_MEMORY_BYTES, QueryStatus(query.id, "starting"), lambda *_: None)
         return run
 
     def open_all(self) -> list[QueryRun]:

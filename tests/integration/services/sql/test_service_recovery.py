@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import random
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
@@ -16,14 +17,19 @@ from support.generators.sql_oracle import START_MS, OracleEvent
 from support.waiting import wait_until
 
 from logctl.client.coordinators import Coordinators
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.client.positions import ranges
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError
+from logctl.services.sql.model.continuous import changelog
+from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
+from logctl.services.sql.model.status import QueryStatus
 from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.changelog_topic import ChangelogTopic
+from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint, new_token
 from logctl.services.sql.server.commits import QueryCommitter
 from logctl.services.sql.server.inputs import StepLimits
 from logctl.services.sql.server.problems import QueryProblem, problem_of
@@ -63,6 +69,7 @@ class QueryCase:
         self.topics, self.folder = topics, folder
         self.s, self.t, self.sink = f"S{number}", f"T{number}", f"R{number}"
         self.messages: list[str] = []
+        self.is_state_saved: bool | None = None
         declared = {
             "{s}": f"CREATE STREAM {self.s} (id VARCHAR KEY, v VARCHAR)",
             "{t}": f"CREATE TABLE {self.t} (id VARCHAR PRIMARY KEY, v VARCHAR)",
@@ -88,7 +95,8 @@ class QueryCase:
             self.topics.cluster() as cluster,
             closing(QueryRun(cluster, self.query, None, self.folder / instance, limits, lifetime, chains)) as run,
         ):
-            run.open(DEFAULT_MEMORY_BYTES, reported_read, lambda _, message: self.messages.append(message))
+            reported = QueryStatus(self.query.id, "starting", read=reported_read, is_state_saved=self.is_state_saved)
+            run.open(DEFAULT_MEMORY_BYTES, reported, lambda _, message: self.messages.append(message))
             yield run
 
     def read(self, run: QueryRun, count: int) -> None:
@@ -127,6 +135,26 @@ class QueryCase:
         wait_until(is_compacted, f"the compaction of {topic}", PATIENCE_S)
         self.topics.admin.change("topic", topic, {"cleanup.policy": "delete"})
 
+    def expire(self, topic: str) -> None:
+        """Delete all records, as retention would."""
+        with self.topics.cluster() as cluster:
+            cluster.refresh(Deadline(PATIENCE_S), [topic])
+            [held] = ranges(cluster, [(topic, 0)], True, Deadline(PATIENCE_S)).values()
+        self.topics.admin.delete_before(topic, 0, max(held.end - 1, 0))  # a query may not have passed the last marker
+
+    @contextmanager
+    def without_changelog(self) -> Iterator[None]:
+        """The query begins with the checkpoint of a release without changelogs, and cannot use a changelog topic."""
+        self.query = self.query._replace(version=1)
+        with self.topics.cluster() as cluster, pytest.MonkeyPatch.context() as patch:
+            committer = QueryCommitter(cluster, self.query, Deadline(PATIENCE_S))
+            progress = {(topic, 0): PartitionProgress(0) for topic in self.query.input_topics}
+            committer.commit(
+                QueryCheckpoint(progress, committer.sink_id(), new_token(), fingerprint=StateFingerprint())
+            )
+            patch.setattr(ChangelogTopic, "check", lambda _: None)
+            yield
+
     def reset_offsets(self) -> None:
         with self.topics.cluster() as cluster:
             member = GroupMember(Coordinators(cluster), self.query.group_id, ClassicMembership("", "", ""))
@@ -146,26 +174,36 @@ def failing_after(method: Callable[..., object], error: Exception) -> Callable[.
     return call
 
 
-def test_each_result_is_written_once_whatever_the_point_of_failure(case_of, monkeypatch: pytest.MonkeyPatch) -> None:
-    points = [
-        (ResultOutbox, "write", Crash()),  # before the local commit
-        (QueryCommitter, "check_sink", Crash()),  # before the transaction
-        (TransactionalProducer, "send_offsets", Crash()),  # the transaction stays open, with results and offsets
-        (TransactionalProducer, "flush", CommitUnknown("not committed")),
-        (TransactionalProducer, "commit", CommitUnknown("committed")),
-    ]
-    case = case_of(COUNT)
-    for number, (owner, name, error) in enumerate(points):
-        with case.run() as run, monkeypatch.context() as patch:
+POINTS_OF_FAILURE = [
+    (ResultOutbox, "write", Crash()),  # before the local commit
+    (ChangelogTopic, "records", Crash()),  # before the transaction
+    (TransactionalProducer, "flush", CommitUnknown("not committed")),  # the transaction stays open, without offsets
+    (TransactionalProducer, "send_offsets", Crash()),
+    (TransactionalProducer, "commit", CommitUnknown("committed")),
+    (ChangelogTopic, "trim", Crash()),  # before the outbox is cleared
+]
+
+
+@pytest.mark.parametrize("goes_on", ["the same instance", "another instance"])
+def test_results_and_state_are_written_once_whatever_the_point_of_failure(case_of, monkeypatch, goes_on: str) -> None:
+    monkeypatch.setattr(changelog, "SPARE_BYTES", 1000)  # snapshots begin and end at the failures too
+    case, instance = case_of(COUNT), "0"
+    for number, (owner, name, error) in enumerate(POINTS_OF_FAILURE):
+        with case.run(instance) as run, monkeypatch.context() as patch:
             case.read(run, number)
+            case.expire(case.s)
             case.send(case.s, "a")
             patch.setattr(owner, name, failing_after(getattr(owner, name), error))
             patch.setattr(TransactionalProducer, "abort", lambda _: None)
             with pytest.raises(type(error)):
                 case.read(run, number + 1)
-    case.run_until(len(points))
-    assert case.results() == [("a", count) for count in range(1, len(points) + 1)]
-    assert case.messages == []  # no rebuild was needed
+        instance = instance if goes_on == "the same instance" else str(number + 1)
+    count = len(POINTS_OF_FAILURE)
+    case.run_until(count, instance)
+    assert len(case.messages) == (0 if goes_on == "the same instance" else count - 1)
+    case.send(case.s, "a")
+    case.run_until(count + 1, "last")
+    assert case.results() == [("a", number) for number in range(1, count + 2)]
 
 
 def test_a_replaced_instance_is_fenced_and_does_not_trust_its_own_step(case_of) -> None:
@@ -182,33 +220,28 @@ def test_a_replaced_instance_is_fenced_and_does_not_trust_its_own_step(case_of) 
     case.send(case.s, "b")
     case.run_until(4, "old")
     assert sorted(case.results()) == [("a", 1), ("a", 2), ("b", 1), ("b", 2)]
-    assert len(case.messages) == 2  # each has rebuilt once
+    assert len(case.messages) == 2  # each has restored once
 
 
-def test_a_damaged_database_is_rebuilt_until_the_records_are_trimmed(case_of) -> None:
+def test_a_damaged_database_is_restored_although_the_input_has_expired(case_of) -> None:
     case = case_of(COUNT)
     case.send(case.s, "a", "a")
     case.run_until(2)
+    case.expire(case.s)
     (case.folder / "one/state.duckdb").write_bytes(b"damaged" * 3000)
     case.send(case.s, "a")
     case.run_until(3)
     assert "damaged" in case.messages[0]
-    case.topics.admin.delete_before(case.s, 0, 1)
-    problem = case.problem("other")
-    assert problem.is_final
-    assert "deleted the records before offset 1" in problem.text
-    assert f"logctl sql query restart {case.query.id}" in problem.advice
-    case.send(case.s, "a")
-    case.run_until(4)  # the instance with the state can still go on
-    assert case.results() == [("a", 2), ("a", 3), ("a", 4)]
+    assert case.query.changelog_topic in case.messages[1]
+    assert case.results() == [("a", 2), ("a", 3)]
 
 
-def test_windows_are_rebuilt_without_the_records_of_closed_windows(case_of) -> None:
+def test_a_takeover_keeps_the_open_windows_and_the_event_time(case_of) -> None:
     case = case_of(WINDOWS)
     for count, second in enumerate((0, 10, 11), 1):
         case.send(case.s, "a", second=second)
         case.run_until(count)
-    case.topics.admin.delete_before(case.s, 0, 1)
+    case.expire(case.s)
     for second in (0, 10):
         case.send(case.s, "a", second=second)
     with case.run("other") as run:
@@ -217,38 +250,134 @@ def test_windows_are_rebuilt_without_the_records_of_closed_windows(case_of) -> N
     assert case.results() == [("a", 1), ("a", 1), ("a", 1), ("a", 2)]
 
 
+def test_large_rows_fit_a_small_record_limit_and_old_entries_are_deleted(case_of, monkeypatch) -> None:
+    monkeypatch.setattr(changelog, "SPARE_BYTES", 1000)
+    case, rng = case_of("STREAM {sink} AS SELECT s.id, t.v FROM {s} s JOIN {t} t ON s.id = t.id"), random.Random(1)
+    case.run_until(0)
+    case.topics.logctl("topic", "alter", case.query.changelog_topic, "--config", "max.message.bytes=2000")
+    with case.run() as run:
+        for count in range(1, 13):
+            value = rng.randbytes(20_000).hex()
+            case.send(case.t, f"a={value}")
+            case.read(run, count)
+        assert run.changelog_status()["is_state_saved"]
+    assert 20_000 < sum(len(value) for _, value in case.topics.records(case.query.changelog_topic)) < 100_000
+    case.send(case.s, "a", second=1)
+    case.run_until(13, "other")
+    assert case.results() == [("a", value)]
+
+
+@pytest.mark.parametrize("damage", ["deleted", "trimmed", "forged"])
+def test_a_lost_changelog_stops_a_takeover_and_is_written_again_from_the_local_state(case_of, damage: str) -> None:
+    case = case_of(COUNT)
+    topic = case.query.changelog_topic
+    with case.run() as run:
+        case.send(case.s, "a")
+        case.read(run, 1)
+        case.topics.produce([OracleEvent(topic, 0, now_ms(), "no entry", {})])
+        if damage == "forged":
+            case.topics.produce([OracleEvent(topic, 0, now_ms(), f"{run.checkpoint.step + 1}:1/1", {})])
+        case.send(case.s, "a")
+        case.read(run, 2)
+    if damage == "deleted":
+        case.topics.logctl("topic", "delete", topic, "--confirm", topic)
+    elif damage == "trimmed":
+        case.topics.admin.delete_before(topic, 0, 1)
+    problem = case.problem("other")
+    assert (problem.is_final, topic in problem.text) == (damage != "deleted", True)
+    assert "state folder" in problem.advice
+    assert f"logctl sql query restart {case.query.id}" in problem.advice
+    case.is_state_saved = False if damage == "forged" else None  # only the failed takeover has seen that damage
+    case.send(case.s, "a")
+    case.run_until(3)
+    case.send(case.s, "a")
+    case.run_until(4, "other")
+    assert case.results() == [("a", 1), ("a", 2), ("a", 3), ("a", 4)]
+
+
+def test_a_running_query_notices_wrong_settings_and_lost_records(case_of, monkeypatch) -> None:
+    monkeypatch.setattr("logctl.services.sql.server.query_run.CHANGELOG_CHECK_S", 0.0)
+    case = case_of(COUNT)
+    topic = case.query.changelog_topic
+    with case.run() as run:
+        case.send(case.s, "a")
+        case.read(run, 1)
+        case.topics.logctl("topic", "alter", topic, "--config", "retention.ms=86400000")
+        wait_until(lambda: run.advance() or run.changelog_status()["changelog_problem"], "a warning", PATIENCE_S)
+        assert f"logctl topic alter {topic} --config retention.ms=-1" in run.changelog_status()["changelog_advice"]
+        case.topics.admin.delete_before(topic, 0, 1)
+        with pytest.raises(LogctlError, match=topic):
+            run.advance()
+
+
+def test_no_definition_reads_or_writes_a_changelog_or_restores_another_definitions_state(case_of) -> None:
+    case = case_of(COUNT)
+    case.send(case.s, "a")
+    case.run_until(1)
+    query, topic = case.query, case.query.changelog_topic
+    for case.query in (
+        query._replace(inputs=(query.inputs[0]._replace(topic=topic),)),
+        query._replace(sink=query.sink._replace(topic=topic)),
+        query._replace(statement=query.statement.replace("COUNT(*)", "COUNT(v)")),
+    ):
+        assert topic in case.failure("other")
+
+
+# -- queries that a release without changelogs has started -------------------------------------------------------------
+
+
+def test_a_query_without_a_changelog_is_rebuilt_from_its_input_and_then_gets_a_changelog(case_of) -> None:
+    case = case_of(COUNT)
+    with case.without_changelog():
+        case.send(case.s, "a", "a")
+        case.run_until(2)
+    case.send(case.s, "a")
+    case.run_until(3, "second")
+    case.expire(case.s)
+    case.send(case.s, "a")
+    case.run_until(4, "third")
+    assert case.results() == [("a", 2), ("a", 3), ("a", 4)]
+
+
+@pytest.mark.parametrize("loss", ["deleted the records before offset 1", "compaction has left 2"])
+def test_a_stream_that_has_lost_records_is_not_rebuilt(case_of, loss: str) -> None:
+    case = case_of(COUNT)
+    with case.without_changelog():
+        case.send(case.s, "b", "a", "a")
+        case.run_until(3)
+    case.compact(case.s, 2) if "compaction" in loss else case.topics.admin.delete_before(case.s, 0, 1)
+    assert loss in case.failure("other")
+
+
 def test_a_compacted_table_is_rebuilt_unless_unread_records_have_replaced_its_rows(case_of) -> None:
     case = case_of(BY_VALUE)
-    case.send(case.t, "k=x", "l=x", "k=y")
-    case.run_until(3)
-    case.compact(case.t, 2)
-    case.send(case.t, "l=y")
-    case.run_until(4, "second")
-    assert dict(case.results()) == {"x": None, "y": 2}
+    with case.without_changelog():
+        case.send(case.t, "k=x", "l=x", "k=y")
+        case.run_until(3)
+        case.compact(case.t, 2)
+        case.send(case.t, "l=y")
+        case.run_until(4, "second")
+    assert dict(case.results())["y"] == 2
     case.send(case.t, "k=z")
     case.compact(case.t, 2)
     assert f"had 2 rows of topic {case.t}, and compaction or retention has left 1" in case.failure("third")
 
 
-def test_a_compacted_stream_is_not_rebuilt(case_of) -> None:
-    case = case_of(COUNT)
-    case.send(case.s, "b", "a", "a")
-    case.run_until(3)
-    case.compact(case.s, 2)
-    assert f"on 3 records of partition 0 of topic {case.s}, and compaction has left 2" in case.failure("other")
-
-
 def test_aggregates_of_a_join_are_rebuilt_unless_a_row_came_after_its_partner(case_of) -> None:
     case = case_of(JOINED_COUNT)
-    case.send(case.s, "a", second=5)
-    case.send(case.t, "a=x")
-    case.run_until(2)
-    case.send(case.s, "a", second=6)
-    case.run_until(3, "second")
-    assert case.results() == [("x", 1), ("x", 2)]
-    case.send(case.t, "a=y", second=1)
-    case.run_until(4, "second")
+    with case.without_changelog():
+        case.send(case.s, "a", second=5)
+        case.send(case.t, "a=x")
+        case.run_until(2)
+        case.send(case.s, "a", second=6)
+        case.run_until(3, "second")
+        assert case.results() == [("x", 1), ("x", 2)]
+        case.send(case.t, "a=y", second=1)
+        case.run_until(4, "second")
     assert "replaying the join gives different rows" in case.failure("third")
+
+
+# -- offsets and topics ------------------------------------------------------------------------------------------------
 
 
 def test_lost_offsets_are_restored_from_current_state_and_never_start_the_query_again(case_of) -> None:

@@ -10,10 +10,11 @@ from support.command_runner import run_command
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.service_records import customary_format
+from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan, SnapshotProgress
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, parse_status, status_record
+from logctl.services.sql.model.status import CHANGELOG_PREFIX, STATUS_TOPIC, QueryStatus, parse_status, status_record
 from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.checkpoint import (
     NewerCheckpoint,
@@ -42,9 +43,13 @@ def checkpoint(token: str, previous: str = "", read: int = 10, written: int = 0)
 
 def test_a_checkpoint_fits_the_metadata_of_offsets_and_is_read_back() -> None:
     most = (1 << 63) - 1
-    totals = QueryTotals(most, most, most, most, "t" * 300 + shortened("\U0001f600" * 5000), most)
+    totals = QueryTotals(most, most, most, most, "t" * 300 + shortened("\0\ud800" * 5000), most)
     fingerprint = StateFingerprint(most, most)
     full = QueryCheckpoint(PARTITIONS, "s" * 22, new_token(), new_token(), most, most, fingerprint, totals)
+    span = ChangelogSpan(most, most, "d" * 64, most, most, most, most)
+    full = full._replace(
+        changelog=ChangelogPosition("t" * 22, most, span, SnapshotProgress(span, most, "t" * 40, most))
+    )
     offsets = offsets_of(full)
     assert checkpoint_of(offsets) == full
     assert max(len(found.metadata.encode()) for found in offsets.values()) <= 4096
@@ -61,7 +66,7 @@ def test_offsets_that_another_program_has_changed_are_no_checkpoint(partition: t
 
 def test_a_checkpoint_of_a_later_version_is_not_taken_for_lost() -> None:
     with pytest.raises(NewerCheckpoint):
-        checkpoint_of({("a", 0): OffsetAndMetadata(1, '{"version": 2}')})
+        checkpoint_of({("a", 0): OffsetAndMetadata(1, '{"version": 3}')})
 
 
 @pytest.mark.parametrize(
@@ -73,6 +78,13 @@ def test_a_checkpoint_of_a_later_version_is_not_taken_for_lost() -> None:
         (checkpoint("b", "a", written=3), checkpoint("a"), True, 10, QueryRecovery.RESEND),
         (checkpoint("b", "a"), checkpoint("a"), False, 10, QueryRecovery.RESEND),
         (checkpoint("b", "a", written=3), checkpoint("a"), False, 10, QueryRecovery.REBUILD),
+        (
+            checkpoint("b", "a")._replace(changelog=ChangelogPosition("", 0)),
+            checkpoint("a"),
+            False,
+            10,
+            QueryRecovery.REBUILD,
+        ),
         (checkpoint("mine", "a"), checkpoint("theirs", "a"), True, 10, QueryRecovery.REBUILD),
         (checkpoint("a"), checkpoint("b", "a"), False, 10, QueryRecovery.REBUILD),
         (None, checkpoint("a"), False, 0, QueryRecovery.REBUILD),
@@ -138,7 +150,7 @@ def test_only_a_valid_status_is_read() -> None:
     assert [parse_status(other) for other in others] == [None] * len(others)
 
 
-@pytest.mark.parametrize("topic", [DEFINITIONS_TOPIC, STATUS_TOPIC])
+@pytest.mark.parametrize("topic", [DEFINITIONS_TOPIC, STATUS_TOPIC, f"{CHANGELOG_PREFIX}CTAS_A_1"])
 def test_the_topics_count_as_a_services_state(topic: str) -> None:
     assert "SQL" in customary_format(topic).text
 

@@ -1,4 +1,5 @@
-"""Which records a rebuild of a query's state must read again, and how it proves that the state is the same.
+"""Which records a rebuild of a query's state must read again, and how it proves that the state is the same. Only the
+queries that a release without changelogs has started are rebuilt, so no later kind of query needs a fingerprint.
 
 A stream is read again record for record, so counting its records proves that none is missing. Three things can still
 differ, and a fingerprint covers them:
@@ -41,17 +42,6 @@ def affects_state(plan: QueryPlan, relation: SqlRelation) -> bool:
     if _is_aggregated(plan) or _joins_streams(plan):
         return True
     return relation.kind == "TABLE" and (bool(plan.joins) or plan.where is not None)
-
-
-def horizon_ms(plan: QueryPlan) -> int | None:
-    """A stream's record that is this far behind the watermark no longer affects the state. None: it always does."""
-    if _is_aggregated(plan) and plan.window is None:
-        return None
-    window_ms = 0 if plan.window is None else plan.window.size_ms + plan.window.grace_ms
-    if not _joins_streams(plan):
-        return window_ms
-    # A joined row's partner, and that partner's own first match, each lie up to one span earlier.
-    return window_ms + _join_delay_ms(plan) + 2 * (plan.joins[0].before_ms + plan.joins[0].after_ms) + 1
 
 
 def _join_delay_ms(plan: QueryPlan) -> int:

@@ -1,0 +1,248 @@
+"""The topic with a query's changelog: it is created, checked, trimmed, read back and deleted here.
+
+The topic has one partition and no retention. An entry is split into records with the keys `STEP:PART/PARTS`, which are
+written in the transaction of their step. The records before the last complete snapshot are deleted.
+
+The local state is enough to run a query. So a query goes on without a topic that it may not use, and begins a new
+changelog when the topic has lost records. Only a restore depends on the topic.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Callable, Collection, Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from shlex import quote
+from typing import Final
+
+from logctl.client.admin.cluster import topic_operations
+from logctl.client.admin.configs import Entity, describe_settings
+from logctl.client.admin.partitions import delete_records
+from logctl.client.admin.topics import delete_topics
+from logctl.client.chunk_reader import ChunkReader
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Range, ranges
+from logctl.client.read_errors import OffsetsGone, UnreadableBatch
+from logctl.client.routing import Cluster, refusal
+from logctl.client.topic_table import create_table
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
+from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan, next_digest
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.status import CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant
+from logctl.services.sql.server.commits import TIMEOUT_S
+from logctl.services.sql.server.problems import QueryProblem, StateLost
+from logctl.wire import errors
+from logctl.wire.primitives import uuid_text
+from logctl.wire.records import NewRecord
+
+_SETTINGS: Final = {"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+_SEGMENT_SETTING: Final = {"segment.bytes": str(32 << 20)}
+"""Brokers free the space of deleted records a segment at a time."""
+_OPERATION_BITS: Final = {"read": 3, "write": 4, "describe-configs": 10, "delete": 6}
+"""Among the authorized operations, which are negative if the broker does not report them."""
+_PART_BYTES: Final = 128 << 10
+_RECORD_OVERHEAD_BYTES: Final = 200
+_TRIM_S: Final = 5.0
+_POLL_S: Final = 0.25
+_UNPROTECTED: Final = "the query's state is not saved in the cluster, and may not survive a takeover"
+
+
+class ChangelogTopic:
+    """After `check`, `topic_id` is None if the topic cannot be used, and `problem` says what an operator should fix."""
+
+    def __init__(self, cluster: Cluster, query: QueryDefinition, lifetime: Deadline) -> None:
+        self.name = query.changelog_topic
+        self.topic_id: str | None = None
+        self.problem: QueryProblem | None = None
+        definition = json.dumps([query.id, query.statement, query.input_topics, query.sink.topic])
+        self.seed = hashlib.sha256(definition.encode()).hexdigest()
+        """Begins each digest, so that no other definition can restore this state."""
+        self._cluster = cluster
+        self._query = query
+        self._lifetime = lifetime
+        self._part_bytes = _PART_BYTES
+        self._trimmed_offset = 0
+
+    def _deadline(self) -> Deadline:
+        return Deadline(TIMEOUT_S, whole=self._lifetime)
+
+    def _current_id(self, deadline: Deadline) -> str | None:
+        """Return None if the topic does not exist. Raises AccessDenied."""
+        [topic] = self._cluster.refresh(deadline, (self.name,)).topics
+        if topic.error_code not in (errors.NONE, errors.UNKNOWN_TOPIC_OR_PARTITION):
+            raise refusal(f"topic {self.name}", topic.error_code, name=self.name)
+        return None if topic.error_code else uuid_text(topic.topic_id)
+
+    def offsets(self) -> Range:
+        return ranges(self._cluster, [(self.name, 0)], False, self._deadline())[self.name, 0]
+
+    # -- keeping the topic -------------------------------------------------------------------------------------------
+
+    def check(self) -> None:
+        """Create the topic if it is missing, and read its rights and settings. Raises if the cluster is unreachable."""
+        self.topic_id = self.problem = None
+        try:
+            topic_id = self._current_id(self._deadline()) or self._create()
+        except AccessDenied:
+            self.problem = self._missing_rights(_UNPROTECTED, CHANGELOG_OPERATIONS)
+            return
+        if topic_id is None:
+            return
+        allowed = topic_operations(self._cluster, [self.name], self._deadline())[self.name]
+        lacking = [name for name, bit in _OPERATION_BITS.items() if allowed >= 0 and not allowed >> bit & 1]
+        if {"read", "write"}.intersection(lacking):
+            self.problem = self._missing_rights(_UNPROTECTED, lacking)
+            return
+        self.topic_id = topic_id
+        if lacking:
+            effect = "grows without limit" if "delete" in lacking else "may have unsuitable settings"
+            self.problem = self._missing_rights(f"the query's changelog {effect}", lacking)
+        with suppress(AccessDenied):
+            self._check_settings()
+
+    def _create(self) -> str | None:
+        """Return the topic's id, or None if the cluster refuses. The topic has at least as many replicas as the result
+        topic. A policy that refuses the segment size gets a request without that size."""
+        [sink] = self._cluster.refresh(self._deadline(), (self._query.sink.topic,)).topics
+        replicas = min((len(partition.replica_nodes) for partition in sink.partitions), default=1)
+        for settings in (_SETTINGS | _SEGMENT_SETTING, _SETTINGS):
+            try:
+                create_table(self._cluster, self.name, self._deadline(), settings, replicas)
+            except AccessDenied:
+                raise
+            except (OperationFailed, UsageError) as error:
+                configs = " ".join(f"--config {name}={value}" for name, value in _SETTINGS.items())
+                advice = f"create the topic: `logctl topic create {self.name} --partitions 1 {configs}`"
+                self.problem = QueryProblem(f"{_UNPROTECTED}: {error.message}", advice)
+                continue
+            self.problem = None
+            if (topic_id := self._current_id(self._deadline())) is None:
+                raise OperationFailed(f"the brokers do not list the query's new changelog topic {self.name} yet")
+            return topic_id
+        return None
+
+    def _check_settings(self) -> None:
+        names = (*_SETTINGS, "max.message.bytes")
+        configs = describe_settings(self._cluster, Entity("topic", self.name), self._deadline(), names)
+        values = {config.name: config.value for config in configs if config.value is not None}
+        limit_bytes = int(values.get("max.message.bytes", 2 * _PART_BYTES))
+        self._part_bytes = max(1, min(_PART_BYTES, limit_bytes - _RECORD_OVERHEAD_BYTES))
+        if wrong := [name for name, value in _SETTINGS.items() if values.get(name, value) != value]:
+            present = " and ".join(f"{name}={values[name]}" for name in wrong)
+            wanted = " ".join(f"--config {name}={_SETTINGS[name]}" for name in wrong)
+            self.problem = QueryProblem(
+                f"the query's changelog topic {self.name} has {present}, and may lose state or grow without limit",
+                f"run `logctl topic alter {self.name} {wanted}`",
+            )
+
+    def _missing_rights(self, effect: str, operations: Collection[str]) -> QueryProblem:
+        needed = ", ".join(operation.title().replace("-", "") for operation in operations)
+        return QueryProblem(
+            f"{effect}: the SQL service's Kafka login needs {needed} on topic {self.name}",
+            f"an administrator runs {changelog_grant(quote(self._cluster.client.principal or 'PRINCIPAL'))}",
+        )
+
+    def holds(self, position: ChangelogPosition, last_step: int) -> bool:
+        """Return whether the checked topic still has the needed entries up to this committed step. Each entry takes at
+        least two offsets, with its transaction's marker; the last marker may be on its way."""
+        if position.topic_id != self.topic_id:
+            return False
+        span, held = position.needed, self.offsets()
+        return held.first <= span.offset and held.end - span.offset >= 2 * (last_step - span.step) + 1
+
+    def records(self, step: int, entry: bytes) -> list[NewRecord]:
+        """Return the records of an entry. Raises OperationFailed if the topic is gone: a producer would create it with
+        the default settings. Not cancelled with the lifetime, because a step is completed before a stop."""
+        if self._current_id(Deadline(TIMEOUT_S)) != self.topic_id:
+            raise self.lost()
+        starts = range(0, len(entry), self._part_bytes)
+        return [
+            NewRecord(f"{step}:{number}/{len(starts)}".encode(), entry[start : start + self._part_bytes])
+            for number, start in enumerate(starts, 1)
+        ]
+
+    def lost(self) -> OperationFailed:
+        return OperationFailed(
+            f"the query's changelog topic {self.name} was deleted, has lost records or can no longer be written",
+            "the query continues by itself with its local state, and writes a new changelog if it may",
+        )
+
+    def trim(self, committed: ChangelogPosition, *, repeats: bool = False) -> None:
+        """Delete the records that are no longer needed, unless that was tried and is not to be repeated."""
+        offset = committed.needed.offset
+        if offset > (self.offsets().first if repeats else self._trimmed_offset):
+            self._trimmed_offset = offset
+            with suppress(LogctlError):
+                delete_records(self._cluster, {(self.name, 0): offset}, Deadline(_TRIM_S, whole=self._lifetime))
+
+    # -- reading it back ---------------------------------------------------------------------------------------------
+
+    def download(self, topic_id: str, span: ChangelogSpan, last_step: int, file: Path) -> Callable[[], Iterator[bytes]]:
+        """Write the span's entries to `file` and verify them. Returns a function that reads the entries from the file.
+        Raises StateLost, and OperationFailed for a missing right."""
+        try:
+            current_id = self._current_id(self._deadline())
+            if current_id is None:
+                raise StateLost(f"its changelog topic {self.name} does not exist", is_final=False)
+            if current_id != topic_id:
+                raise self.damaged("the topic was deleted and created again")
+            digest, sizes = self.seed, []
+            with file.open("wb") as output:
+                for entry in self._entries(span, last_step):
+                    digest = next_digest(digest, entry)
+                    sizes.append(output.write(entry))
+        except (OffsetsGone, UnreadableBatch) as error:
+            raise self.damaged(error.message) from None
+        except AccessDenied:
+            text, advice, _ = self._missing_rights("the query's state cannot be restored", ["read"])
+            raise OperationFailed(text, advice) from None
+        if digest != span.digest:
+            raise self.damaged("its records are not those that the query wrote")
+
+        def read_entries() -> Iterator[bytes]:
+            with file.open("rb") as stored:
+                for size_bytes in sizes:
+                    self._stop_if_cancelled()
+                    yield stored.read(size_bytes)
+
+        return read_entries
+
+    def _entries(self, span: ChangelogSpan, last_step: int) -> Iterator[bytes]:
+        """Yield the entries in order. Records with any other key are passed over."""
+        step, parts, end = span.step, list[bytes](), self.offsets().end
+        with closing(ChunkReader(self._cluster, {(self.name, 0): (span.offset, end)}, timeout_s=TIMEOUT_S)) as reader:
+            while not reader.is_finished:
+                self._stop_if_cancelled()
+                for _, chunk in reader.poll(_POLL_S):
+                    for key, value in zip(chunk.keys.to_list(), chunk.values.to_list(), strict=True):
+                        part, _, count = (key or b"").partition(b"/")
+                        if part != b"%d:%d" % (step, len(parts) + 1):
+                            continue
+                        parts.append(value or b"")
+                        if count == b"%d" % len(parts):
+                            yield b"".join(parts)
+                            if step == last_step:
+                                return
+                            step, parts = step + 1, []
+        raise self.damaged(f"the records of step {step} are missing")
+
+    def _stop_if_cancelled(self) -> None:
+        if self._lifetime.cancelled:
+            raise Cancelled("the restore of the query's state was stopped")
+
+    def damaged(self, reason: str) -> StateLost:
+        return StateLost(f"its changelog in topic {self.name} cannot be used: {reason}")
+
+
+def changelog_query_ids(cluster: Cluster, deadline: Deadline) -> set[str]:
+    """Return the ids of the queries that have a changelog topic."""
+    names = (topic.name for topic in cluster.refresh(deadline, None).topics)
+    return {name.removeprefix(CHANGELOG_PREFIX) for name in names if name.startswith(CHANGELOG_PREFIX)}
+
+
+def delete_changelogs(cluster: Cluster, query_ids: Collection[str], deadline: Deadline) -> list[LogctlError]:
+    """Return the refusals."""
+    refusals = delete_topics(cluster, [CHANGELOG_PREFIX + query_id for query_id in sorted(query_ids)], deadline)
+    return [error for error in refusals.values() if error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION"]
