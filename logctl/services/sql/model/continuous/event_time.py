@@ -16,7 +16,7 @@ NO_TIME: Final = -1
 
 @dataclass
 class EventTime:
-    """`stream_times_ms`: by side of the join ("l" or "r") and partition."""
+    """`stream_times_ms`: by side (see `QueryPlan.sides`) and partition."""
 
     stream_times_ms: dict[str, dict[int, int]]
     watermark_ms: int = NO_TIME
@@ -38,7 +38,8 @@ class EventTime:
         database.execute(f"UPDATE state_event_time SET stream_times = '{text}', watermark_ms = {self.watermark_ms}")
 
     def highest_ms(self, sides: Collection[str]) -> int:
-        return max((time_ms for side in sides for time_ms in self.stream_times_ms[side].values()), default=NO_TIME)
+        times_ms = (time_ms for side in sides for time_ms in self.stream_times_ms.get(side, {}).values())
+        return max(times_ms, default=NO_TIME)
 
     def reached_ms(
         self, topics: Mapping[str, str], partitions: Collection[tuple[str, int]], idle: Collection[tuple[str, int]]
@@ -48,7 +49,7 @@ class EventTime:
         `topics`: by side, for the inputs that move the watermark."""
         idle = set(idle)
         active = [
-            self.stream_times_ms[side].get(partition, NO_TIME)
+            self.stream_times_ms.get(side, {}).get(partition, NO_TIME)
             for side, side_topic in topics.items()
             for topic, partition in partitions
             if topic == side_topic and (topic, partition) not in idle

@@ -26,9 +26,17 @@ class KeyedState:
 
     DuckDB uses an index only for a list of constants in one column, and only if the scan has no other filter, not even
     one that it derives from a join. So the index is on a hash of the key, a statement selects by hashes alone, and the
-    keys themselves are compared afterwards."""
+    keys themselves are compared afterwards. `second_index`: a value of type UBIGINT by which rows are also found."""
 
-    def __init__(self, tables: StepTables, name: str, keys: Mapping[str, str], values: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        tables: StepTables,
+        name: str,
+        keys: Mapping[str, str],
+        values: Mapping[str, str],
+        second_index: str | None = None,
+    ) -> None:
+        self._second_index = second_index
         self._tables = tables
         self._changes = tables.changes
         self._name = name
@@ -41,6 +49,8 @@ class KeyedState:
         # Another release of DuckDB, with another hash function, may have written the file.
         tables.database.execute(f"UPDATE {name} SET _hash = {self._hash} WHERE _hash <> {self._hash}")
         self._number_rows()
+        if second_index is not None:
+            tables.database.execute(f"CREATE INDEX IF NOT EXISTS {name}_by_second ON {name} ({second_index})")
         self.last_row_id = -1
         """Of the rows that this object has inserted."""
         self._changes.tables[name] = self
@@ -67,6 +77,13 @@ class KeyedState:
         rows = f"SELECT {self.columns} FROM {self._name} WHERE {self._has_hash_in(wanted)}"
         table = f"step_from_{self._name}"
         self._tables.fill(table, f"FROM ({rows} OFFSET 0) WHERE {condition}")  # OFFSET keeps the filter out of the scan
+        return table
+
+    def second_candidates(self, wanted: str) -> str:
+        """Return a table with the rows whose value of the second index occurs in `wanted`, which has that column."""
+        column, table = self._second_index, f"step_from_{self._name}"
+        assert column is not None
+        self._tables.fill(table, f"SELECT {self.columns} FROM {self._name} WHERE {self._is_in(column, column, wanted)}")
         return table
 
     def take(self, wanted: str, into: str) -> int:
@@ -136,10 +153,13 @@ class KeyedState:
         return len(ids)
 
     def _has_hash_in(self, wanted: str) -> str:
-        hashes = f"SELECT DISTINCT {self._hash} AS h FROM {wanted}"
+        return self._is_in("_hash", self._hash, wanted)
+
+    def _is_in(self, column: str, value: str, wanted: str) -> str:
+        hashes = f"SELECT DISTINCT {value} AS h FROM {wanted}"
         if self.estimated_rows > SMALL_STATE_ROWS:
             most = int(self.estimated_rows / ROWS_PER_LOOKUP)
             count, listed = self._tables.row(f"SELECT count(*), string_agg(h, ',') FROM ({hashes} LIMIT {most + 1})")
             if count <= most:
-                return f"_hash IN '[{listed}]'::UBIGINT[]" if count else "false"
-        return f"_hash IN ({hashes})"
+                return f"{column} IN '[{listed}]'::UBIGINT[]" if listed else "false"
+        return f"{column} IN ({hashes})"

@@ -14,26 +14,32 @@ MAX_WINDOWS_PER_RECORD: Final = 10_000
 
 def check_plan(plan: QueryPlan) -> None:
     """Raises UsageError."""
-    window, join = plan.window, next(iter(plan.joins), None)
+    window = plan.window
     if plan.source.kind == "TABLE":
-        if window is not None or join is not None:
-            raise UsageError(f"{plan.source.name} is a table, but windows and joins need a stream in the FROM clause.")
+        if window is not None or any(join.right.kind == "STREAM" for join in plan.joins):
+            raise UsageError(
+                f"{plan.source.name} is a table, but windows and joins with streams need a stream in the FROM clause."
+            )
         for call in plan.aggregates:
             if call.function not in TABLE_AGGREGATES:
                 raise UsageError(
                     f"{call.function} cannot aggregate table {plan.source.name}, whose rows can be updated.",
                     f"The aggregates over a table are {', '.join(TABLE_AGGREGATES)}.",
                 )
-    if join is not None and join.right.kind == "TABLE" and join.kind == "FULL":
-        raise UsageError(
-            f"A FULL JOIN of a stream with table {join.right.name} is not supported.",
-            "To join a stream with a table, use JOIN or LEFT JOIN.",
-        )
+    for join in plan.joins:
+        if join.right.topic in plan.lookup_topics and join.kind not in ("INNER", "LEFT"):
+            raise UsageError(
+                f"A {join.kind} JOIN of a stream with table {join.right.name} is not supported.",
+                "To join a stream with a table, use JOIN or LEFT JOIN.",
+            )
     if plan.emit_final and window is None:
         raise UsageError(
             "EMIT FINAL needs a WINDOW clause.", "Add a WINDOW clause, or replace EMIT FINAL with EMIT CHANGES."
         )
-    durations_ms = [*(window or ()), *((join.before_ms, join.after_ms, join.grace_ms) if join else ())]
+    durations_ms = [
+        *(window or ()),
+    ]
+    durations_ms += [span_ms for join in plan.joins for span_ms in (join.before_ms, join.after_ms, join.grace_ms)]
     if not all(0 <= duration_ms <= MAX_DURATION_MS for duration_ms in durations_ms):
         raise UsageError(f"The durations of windows and joins must lie between 0 and {MAX_DURATION_MS} ms.")
     if window is not None and not 0 < window.advance_ms <= window.size_ms <= window.advance_ms * MAX_WINDOWS_PER_RECORD:

@@ -9,14 +9,14 @@ import duckdb
 
 from logctl.services.sql.model.continuous.aggregation import GroupAggregation
 from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
-from logctl.services.sql.model.continuous.inputs import ORDER_TYPE, FirstUnreadable, QueryInput
+from logctl.services.sql.model.continuous.inputs import FirstUnreadable, QueryInput
+from logctl.services.sql.model.continuous.join_parts import JoinTime
+from logctl.services.sql.model.continuous.join_sequence import JoinSequence
 from logctl.services.sql.model.continuous.limits import check_plan
 from logctl.services.sql.model.continuous.output import StepOutput
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.continuous.projection import RowProjection
-from logctl.services.sql.model.continuous.step_tables import StepTables, converted
-from logctl.services.sql.model.continuous.stream_join import WindowedJoin
-from logctl.services.sql.model.continuous.table_join import TableJoin
+from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import RecordChunk
 from logctl.wire.records import NewRecord
@@ -33,7 +33,8 @@ class ResultChange(NamedTuple):
 
 class StepResult(NamedTuple):
     """The counts are those of one step. `watermark_ms`: None until every partition has a stream time or is idle.
-    `highest_ms`: the highest stream time of the inputs that move the watermark."""
+    `highest_ms`: the highest stream time of the inputs that move the watermark. `unmatched`: the records of streams
+    for which a join has found no partner."""
 
     records_read: int = 0
     late: int = 0
@@ -42,6 +43,7 @@ class StepResult(NamedTuple):
     watermark_ms: int | None = None
     first_unreadable: FirstUnreadable | None = None
     highest_ms: int = NO_TIME
+    unmatched: int = 0
 
 
 class QueryPipeline:
@@ -59,16 +61,16 @@ class QueryPipeline:
         self._tables = tables = StepTables(database)
         self.state_changes = tables.changes
         self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
-        # The table of a stream-table join does not move the watermark.
-        timed = [item for item in self._inputs if item.side == "l" or item.relation.kind == "STREAM"]
-        self._timed_topics = {item.side: item.relation.topic for item in timed}
+        self._timed_topics = {
+            side: relation.topic for side, relation in plan.sides.items() if relation.topic not in plan.lookup_topics
+        }
         self._output = StepOutput(tables, plan, schemas)
-        self._join = _join_stage(tables, plan, self._inputs)
+        self._joins = JoinSequence(tables, plan, self._inputs)
         self.joined_rows: str | None = None
         """The table or subquery with the rows that the last step has joined, until the next step."""
         self._result: GroupAggregation | RowProjection
         if plan.group_by or plan.aggregates:
-            order_type = ORDER_TYPE if self._join is None else self._join.order_type
+            order_type = self._joins.order_type
             self._result = GroupAggregation(tables, plan, self._inputs[0], self._output, order_type)
         else:
             self._result = RowProjection(tables, plan, self._inputs[0], self._output)
@@ -89,13 +91,14 @@ class QueryPipeline:
 
         To rebuild the state, replay the records with the committed watermark as the limit (-1 if there was none), call
         only those partitions idle that have been replayed to their end, and then call `restore_watermark`."""
-        self._tables.late = self._tables.failed_rows = 0
+        self._tables.late = self._tables.failed_rows = self._tables.unmatched = 0
         time = EventTime.load(self._database)
         loaded = [item.load(chunks.get(item.relation.topic, ()), time, derived_offsets or {}) for item in self._inputs]
         reached_ms = time.reached_ms(self._timed_topics, partitions, idle)
         if watermark_limit_ms is not None:
             reached_ms = min(reached_ms, watermark_limit_ms)
-        self._run_stages([item.rows > 0 for item in loaded], time, reached_ms)
+        is_quiet = all(topic not in self._timed_topics.values() for topic, _ in set(partitions).difference(idle))
+        self._run_stages([item.rows > 0 for item in loaded], time, reached_ms, is_quiet=is_quiet)
         return StepResult(
             records_read=sum(item.records for item in loaded),
             late=self._tables.late,
@@ -104,6 +107,7 @@ class QueryPipeline:
             watermark_ms=None if time.watermark_ms == NO_TIME else time.watermark_ms,
             first_unreadable=next((item.first_unreadable for item in loaded if item.first_unreadable), None),
             highest_ms=time.highest_ms(self._timed_topics),
+            unmatched=self._tables.unmatched,
         )
 
     def restore_watermark(self, watermark_ms: int | None) -> None:
@@ -126,31 +130,17 @@ class QueryPipeline:
         return [ResultChange(row[:-3], *row[-3:]) for row in rows]
 
     def state_rows(self) -> int:
-        states = self._result.states if self._join is None else self._result.states + self._join.states
-        return sum(state.count() for state in states)
+        return sum(state.count() for state in (*self._result.states, *self._joins.states))
 
-    def _run_stages(self, has_rows: Sequence[bool], time: EventTime, reached_ms: int) -> None:
+    def _run_stages(
+        self, has_rows: Sequence[bool], time: EventTime, reached_ms: int, *, is_quiet: bool = False
+    ) -> None:
         self._output.count, self.joined_rows = 0, None
         previous_ms = time.watermark_ms
         has_risen = reached_ms > previous_ms
-        if not has_risen and not any(has_rows):
+        if not (has_risen or any(has_rows) or (is_quiet and self._joins.states)):
             return
         time.watermark_ms = max(previous_ms, reached_ms)
         time.store(self._database)
-        if self._join is None:
-            rows, delay_ms = self._inputs[0].table if has_rows[0] else None, 0
-        else:
-            rows = self.joined_rows = self._join.step(has_rows[0], has_rows[1], reached_ms if has_risen else None)
-            delay_ms = self._join.delay_ms
-        self._result.step(rows, previous_ms - delay_ms, time.watermark_ms - delay_ms)
-
-
-def _join_stage(tables: StepTables, plan: QueryPlan, inputs: Sequence[QueryInput]) -> TableJoin | WindowedJoin | None:
-    if not plan.joins:
-        return None
-    [join] = plan.joins
-    # Equal keys must have equal hashes, so both sides get the type in which DuckDB would compare them.
-    [key_type] = tables.row(f"SELECT typeof(coalesce(NULL::{join.left_key.type}, NULL::{join.right_key.type}))")
-    join = join._replace(left_key=converted(join.left_key, key_type), right_key=converted(join.right_key, key_type))
-    stage = TableJoin if join.right.kind == "TABLE" else WindowedJoin
-    return stage(tables, join, inputs[0], inputs[1])
+        rows = self.joined_rows = self._joins.step(has_rows, JoinTime(time.watermark_ms, has_risen, is_quiet))
+        self._result.step(rows, previous_ms - self._joins.delay_ms, time.watermark_ms - self._joins.delay_ms)

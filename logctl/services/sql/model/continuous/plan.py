@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from sqlglot import exp
 
 RelationKind = Literal["STREAM", "TABLE"]
-JoinKind = Literal["INNER", "LEFT", "FULL"]
+JoinKind = Literal["INNER", "LEFT", "RIGHT", "FULL"]
 TableAggregate = Literal[
     "COUNT", "SUM", "SUM_LIST", "AVG", "STDDEV_SAMP", "STDDEV_SAMPLE", "CORRELATION", "COLLECT_LIST", "HISTOGRAM",
     "ATTR",
@@ -110,7 +110,7 @@ class SqlExpression(NamedTuple):
 
 class StreamJoin(NamedTuple):
     """Rows match if their keys are equal and not null. If `right` is a stream, its ROWTIME must also lie between
-    `before_ms` before and `after_ms` after the left row's."""
+    `before_ms` before and `after_ms` after the left row's. `left_key` may use all earlier inputs."""
 
     right: SqlRelation
     kind: JoinKind
@@ -119,6 +119,19 @@ class StreamJoin(NamedTuple):
     before_ms: int = 0
     after_ms: int = 0
     grace_ms: int = 0
+    has_grace: bool = True
+    """False if `grace_ms` is the default. Then neither unmatched rows nor later windows wait for it."""
+    drops_expired: bool = False
+    """Of two streams: a record that arrives after its span and the grace period is in no result."""
+    is_as_of: bool = False
+    """Of a stream with a table: a record meets only the version that was valid at its ROWTIME."""
+    is_foreign_key: bool = False
+    """Of two tables: `left_key` is not the left table's key."""
+
+    @property
+    def delay_ms(self) -> int:
+        """How far behind the watermark a joined row may be without being late."""
+        return max(self.before_ms, self.after_ms) + self.grace_ms if self.has_grace else 0
 
 
 class TimeWindow(NamedTuple):

@@ -14,11 +14,11 @@ from logctl.services.sql.model.database import StatementCache
 from logctl.services.sql.model.expression_text import without_isolation
 
 # An expression that only names a column cannot fail.
-_COLUMN: Final = re.compile(r'([lr]\.)?("[^"]+"|\w+)')
+_COLUMN: Final = re.compile(r'([lr]\d*\.)?("[^"]+"|\w+)')
 
 
 class StepTables:
-    """Also counts the late records and the failed rows of the current step."""
+    """Also counts the late records, the failed rows and the records without a join partner of the current step."""
 
     def __init__(self, database: duckdb.DuckDBPyConnection) -> None:
         self.database = database
@@ -26,6 +26,7 @@ class StepTables:
         self._statements = StatementCache()
         self.late = 0
         self.failed_rows = 0
+        self.unmatched = 0
 
     def fill(self, table: str, query: str) -> int:
         """Replace a temporary table with the rows of `query`, and return their number."""

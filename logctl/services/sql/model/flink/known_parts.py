@@ -19,12 +19,16 @@ TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     ),
     "SqlColumn": ("name", "type", "is_key"),
     "SqlExpression": ("sql", "type", "tree"),
-    "StreamJoin": ("right", "kind", "left_key", "right_key", "before_ms", "after_ms", "grace_ms"),
+    "StreamJoin": (
+        "right", "kind", "left_key", "right_key", "before_ms", "after_ms", "grace_ms", "has_grace", "drops_expired",
+        "is_as_of",
+    ),
     "TimeWindow": ("size_ms", "advance_ms", "grace_ms"),
     "AggregateCall": ("function", "argument", "type", "is_null_without_values"),
 }  # fmt: skip
 """By class: the fields that the translation carries out, or that do not change a job."""
 REFUSED_FIELDS: Final[Mapping[str, str]] = {
+    "StreamJoin.is_foreign_key": "a join of two tables",
     "AggregateCall.limit": "{function} with a number of values",
     "AggregateCall.keeps_nulls": "{function} that does not ignore nulls",
     "FormatOptions.is_wrapped": "the property WRAP_SINGLE_VALUE",

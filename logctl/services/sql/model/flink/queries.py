@@ -78,14 +78,34 @@ def select_program(plan: QueryPlan, readings: Mapping[str, TopicReading], connec
     return FlinkProgram(settings, stages.definitions(connection), statement)
 
 
+def _check_joins(plan: QueryPlan) -> None:
+    """Raise UsageError for the joins to which Flink would give another meaning."""
+    if not plan.joins:
+        return
+    join, *more = plan.joins
+    if more:
+        raise unsupported("a join of more than two inputs", "join two inputs in one query, and its result in the next")
+    if plan.source.kind == "TABLE":
+        raise unsupported("a join of two tables")
+    if join.right.window_size_ms is not None:
+        raise unsupported("a join of windowed keys")
+    if join.right.kind == "TABLE" and not join.is_as_of:
+        hint = "write ASOF JOIN or ASOF LEFT JOIN: a record then meets only the table's row as of the record's ROWTIME"
+        raise unsupported("a join with a table without ASOF", hint)
+    if join.right.kind == "STREAM" and plan.window is not None:
+        hint = "join the streams in one query, and aggregate its result in a second query"
+        raise unsupported("a window over a join of two streams", hint)
+    if join.kind != "INNER" and not join.has_grace:
+        hint = "add GRACE PERIOD after WITHIN: a record without a partner is then written when both have passed"
+        raise unsupported(f"{join.kind} JOIN of two streams without GRACE PERIOD", hint)
+
+
 class _QueryStages:
     """Each stage passes on only the columns that were asked for, so `rows` and then `definitions` come last."""
 
     def __init__(self, plan: QueryPlan, readings: Mapping[str, TopicReading]) -> None:
         refuse_unknown_parts(plan)
-        if plan.window is not None and plan.joins and plan.joins[0].right.kind == "STREAM":
-            hint = "join the streams in one query, and aggregate its result in a second query"
-            raise unsupported("a window over a join of two streams", hint)
+        _check_joins(plan)
         self._plan = plan
         self._readings = readings
         self._joins_table = bool(plan.joins) and plan.joins[0].right.kind == "TABLE"

@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from sqlglot import exp
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow, side_name
 from logctl.services.sql.model.ksql.expressions import compile_condition, compile_expression
-from logctl.services.sql.model.ksql.joins import DAY_MS, join_keys, plan_join
+from logctl.services.sql.model.ksql.joins import DAY_MS, JoinedKey, plan_joins, row_key_name, with_joined_key
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
 from logctl.services.sql.model.ksql.relations import check_key_type
 from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
@@ -36,7 +36,8 @@ def plan_query(
         hint = "Write a continuous query as SELECT ... EMIT CHANGES."
         raise UsageError("The statement is not a continuous query.", hint)
     select = statement.select
-    plan, rows, keys = _plan_inputs(select, relations, rules or QueryRules())
+    plan, rows, joined_key = _plan_inputs(select, relations, rules or QueryRules())
+    keys = _input_keys(rows, joined_key)
     _check_clauses(select, plan.source)
     if select.where is not None:
         plan = plan._replace(where=compile_condition(select.where, rows, "WHERE"))
@@ -50,8 +51,12 @@ def plan_query(
     if isinstance(statement, PushQuery):
         return with_push_sink(plan, columns, keys)
     if isinstance(statement, CreateAsSelect):
-        return with_new_sink(plan, columns, keys, statement)
-    return with_existing_sink(plan, columns, _relation(relations, statement.name, select.position), select.position)
+        plan = with_new_sink(plan, columns, keys, statement)
+    else:
+        plan = with_existing_sink(plan, columns, _relation(relations, statement.name, select.position), select.position)
+    if joined_key is None or select.group_by or select.partition_by:
+        return plan
+    return with_joined_key(plan, joined_key, rows.rules)
 
 
 def _relation(relations: Mapping[str, SqlRelation], name: str, position: TextPosition) -> SqlRelation:
@@ -63,23 +68,29 @@ def _relation(relations: Mapping[str, SqlRelation], name: str, position: TextPos
 
 def _plan_inputs(
     select: SelectClauses, relations: Mapping[str, SqlRelation], rules: QueryRules
-) -> tuple[QueryPlan, RowScope, list[ResultKey]]:
-    """The plan up to the join, the names of its rows, and their key."""
-    source = _relation(relations, select.source.name, select.source.position)
-    left = NamedInput(select.source.alias, "l", source)
+) -> tuple[QueryPlan, RowScope, JoinedKey | None]:
+    """The plan up to the joins, the names of its rows, and their key unless it is the source's."""
+    inputs = [
+        NamedInput(item.alias, side_name(number), _relation(relations, item.name, item.position))
+        for number, item in enumerate([select.source, *(join.right for join in select.joins)])
+    ]
+    source = inputs[0].relation
     plan = QueryPlan(source, SqlRelation("", source.kind, "", (), window_size_ms=source.window_size_ms), ())
-    if select.join is None:
-        keys = [ResultKey((left.column(key.name).sql,), f"the key column {key.name}") for key in source.key_columns]
-        return plan, RowScope([left], rules), keys
-    item = select.join.right
-    right = NamedInput(item.alias, "r", _relation(relations, item.name, item.position))
-    plan = plan._replace(joins=(plan_join(select.join, left, right, rules),))
-    columns, row_key = join_keys(select.join, RowScope([left, right], rules))
-    rows = RowScope([left, right], rules, row_key)
-    if row_key is not None:
-        return plan, rows, [ResultKey((row_key.sql,), "ROWKEY, the value that the inputs are joined on")]
-    texts = tuple(compile_expression(column, rows).sql for column in columns)
-    return plan, rows, [ResultKey(texts, "the join " + " or ".join(map(_label, columns)))]
+    joins, key = plan_joins(select.joins, inputs, rules)
+    if key is None or key.columns:
+        return plan._replace(joins=joins), RowScope(inputs, rules), key
+    return plan._replace(joins=joins), RowScope(inputs, rules, key.value, row_key_name(inputs, rules)), key
+
+
+def _input_keys(rows: RowScope, key: JoinedKey | None) -> list[ResultKey]:
+    """Return the key columns of a result without GROUP BY and PARTITION BY."""
+    if key is None:
+        source = rows.inputs[0]
+        names = [column.name for column in source.relation.key_columns]
+        return [ResultKey((source.column(name).sql,), f"the key column {name}") for name in names]
+    if not key.columns:
+        return [ResultKey((key.value.sql,), f"{rows.join_key_name}, the value that the inputs are joined on")]
+    return [ResultKey(tuple(key.columns), "the join " + " or ".join(f"column {name}" for name in key.columns.values()))]
 
 
 def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:

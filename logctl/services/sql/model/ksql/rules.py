@@ -26,6 +26,16 @@ class FormerRule(Enum):
     ROUNDED_INT = "ROUND and TRUNC of an INT give an INT; in a new query they give a BIGINT."
     FRACTION_PRECISION = "A literal such as 0.5 is a DECIMAL(1, 1); in a new query it is a DECIMAL(2, 1)."
     FIELD_NAMES = "An unnamed struct->field has the field's name; a new query numbers a name that is taken, as in A_1."
+    JOIN_AS_OF = (
+        "A record meets a table's row only as of its ROWTIME, as in an ASOF JOIN; in a new query it meets the row "
+        "as of its partition's time, or else the row's first version."
+    )
+    JOIN_GRACE = (
+        "A join of streams drops a record that is later than its range and grace period, and an outer join's default "
+        "grace is 0; a new query keeps records longer, and its outer join drops no record."
+    )
+    JOIN_NULL_KEY = "A result without a row of the key column's input has a null key; a new query gives the join's key."
+    JOIN_ROWKEY = "ROWKEY is the join's key although an input has such a column; a new query numbers the key: ROWKEY_1."
 
 
 class QueryRules:

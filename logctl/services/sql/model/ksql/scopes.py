@@ -25,7 +25,7 @@ WINDOW_COLUMNS: Final = {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
 
 @dataclass(frozen=True)
 class NamedInput:
-    """`side`: `l` or `r`, as in the plan."""
+    """`side`: the name of the input in the plan."""
 
     alias: str
     side: str
@@ -46,12 +46,19 @@ def is_aggregate(node: exp.Expr) -> bool:
 
 
 class RowScope:
-    """`join_key`: what ROWKEY means in a join whose key is no column of an input."""
+    """`join_key`: what `join_key_name` means in a join whose key is no column of an input."""
 
-    def __init__(self, inputs: Sequence[NamedInput], rules: QueryRules, join_key: SqlExpression | None = None) -> None:
+    def __init__(
+        self,
+        inputs: Sequence[NamedInput],
+        rules: QueryRules,
+        join_key: SqlExpression | None = None,
+        join_key_name: str = "ROWKEY",
+    ) -> None:
         self.inputs = inputs
         self.rules = rules
         self.join_key = join_key
+        self.join_key_name = join_key_name
 
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if is_aggregate(node):
@@ -61,14 +68,15 @@ class RowScope:
             return None
         if isinstance(node.this, exp.Star):
             raise refusal(node, f"{node.table}.* must stand alone in the SELECT list, not inside an expression.")
-        if self.join_key is not None and (node.table, node.name) == ("", "ROWKEY"):
+        if self.join_key is not None and (node.table, node.name) == ("", self.join_key_name):
             return self.join_key
         owners = [each for each in self.inputs_of(node) if node.name in each.column_types]
         if not owners:
             raise self._unknown(node)
         if len(owners) > 1:
             choices = " or ".join(f"{each.alias}.{node.name}" for each in owners)
-            raise refusal(node, f"Both inputs of the join have a column {node.name}.", f"Write {choices}.")
+            which = "Both" if len(self.inputs) == 2 else "Several"
+            raise refusal(node, f"{which} inputs of the join have a column {node.name}.", f"Write {choices}.")
         return owners[0].column(node.name)
 
     def inputs_of(self, node: exp.Column | exp.Star) -> list[NamedInput]:

@@ -43,7 +43,7 @@ def output_columns(
 
 
 def _natural_name(node: exp.Expression, rows: RowScope) -> str | None:
-    """A column keeps its name. If both inputs of a join have that name, the input's alias comes before it."""
+    """A column keeps its name. If several inputs of a join have that name, the input's alias comes first."""
     inner = node.unnest()
     if isinstance(inner, exp.Dot):
         return str(inner.expression.name)
@@ -63,7 +63,7 @@ def _expand(item: SelectItem, rows: RowScope, scope: NameScope, has_window_colum
             yield SelectItem(exp.Dot(this=node.this.copy(), expression=identifier(name)), name)
     elif isinstance(node, exp.Star) or (isinstance(node, exp.Column) and isinstance(node.this, exp.Star)):
         if isinstance(node, exp.Star) and rows.join_key is not None:
-            yield SelectItem(_column(None, "ROWKEY", node), "ROWKEY")
+            yield SelectItem(_column(None, rows.join_key_name, node), rows.join_key_name)
         for each in rows.inputs_of(node):
             for name in _star_names(each, has_window_columns):
                 yield SelectItem(_column(each, name, node), f"{each.alias}_{name}" if len(rows.inputs) > 1 else name)

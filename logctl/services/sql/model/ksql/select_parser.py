@@ -33,7 +33,7 @@ _UNSUPPORTED_CLAUSES: Final = {
     "USING": ("USING", "To join on a column, write ON left.column = right.column."),
     "TABLESAMPLE": ("TABLESAMPLE", ADHOC_HINT),
     "LATERAL": ("LATERAL", ADHOC_HINT),
-    "FOR": ("A FOR clause", "Remove the FOR clause: a join always reads a table as of each record's ROWTIME."),
+    "FOR": ("A FOR clause", "To read a table as of each record's ROWTIME, write ASOF JOIN."),
 }
 
 
@@ -50,17 +50,14 @@ class SelectParser(ExpressionParser):
         if not self.take("FROM"):
             self.fail_expecting("a comma or FROM")
         source = self._from_item()
-        join = self._join()
-        if self.word() in _JOIN_WORDS:
-            hint = "Join two of the streams or tables in a separate query, then join its result with the next one."
-            self.fail("A join of more than two inputs is not supported.", hint)
+        joins = tuple(iter(self._join, None))
         window = self._window() if self.word() == "WINDOW" else None
         where = self.expect_expression() if self.take("WHERE") else None
         group_by = self._key_expressions() if self.take("GROUP", "BY") else ()
         partition_by = self._key_expressions() if self.take("PARTITION", "BY") else ()
         having = self.expect_expression() if self.take("HAVING") else None
         emit_final = self.take("EMIT") and self.expect_any("CHANGES", "FINAL") == "FINAL"
-        return SelectClauses(items, source, join, window, where, group_by, partition_by, having, emit_final, position)
+        return SelectClauses(items, source, joins, window, where, group_by, partition_by, having, emit_final, position)
 
     def refuse_clause(self) -> None:
         """Name the clause that follows, if it is unsupported or misplaced."""
@@ -105,14 +102,10 @@ class SelectParser(ExpressionParser):
         position = self.position
         if self.word() not in _JOIN_WORDS:
             return None
-        if self.word() not in ("JOIN", "INNER", "LEFT", "FULL"):
-            hint = (
-                "Swap the two sides of the join and use LEFT JOIN."
-                if self.word() == "RIGHT"
-                else "Use INNER, LEFT or FULL JOIN."
-            )
-            self.fail(f"{self.word()} JOIN is not supported.", hint)
-        kind = self.take_any("INNER", "LEFT", "FULL") or "INNER"
+        is_as_of = self.take("ASOF")
+        if self.word() in ("CROSS", "NATURAL", "OUTER", "SEMI", "ANTI"):
+            self.fail(f"{self.word()} JOIN is not supported.", "Use INNER, LEFT, RIGHT or FULL JOIN.")
+        kind = self.take_any("INNER", "LEFT", "RIGHT", "FULL") or "INNER"
         if kind != "INNER":
             self.take("OUTER")
         self.expect("JOIN")
@@ -121,7 +114,7 @@ class SelectParser(ExpressionParser):
         if self.word() in _UNSUPPORTED_CLAUSES:
             self.refuse_clause()
         self.expect("ON")
-        return JoinClause(right, cast(JoinKind, kind), within, self.expect_expression(), position)
+        return JoinClause(right, cast(JoinKind, kind), within, self.expect_expression(), position, is_as_of)
 
     def _within(self) -> WithinClause:
         if self.take("("):

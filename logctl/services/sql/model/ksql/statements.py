@@ -76,6 +76,7 @@ class JoinClause:
     within: WithinClause | None
     condition: exp.Expression
     position: TextPosition
+    is_as_of: bool = False
 
 
 @dataclass(frozen=True)
@@ -90,7 +91,7 @@ class WindowClause:
 class SelectClauses:
     items: tuple[SelectItem, ...]
     source: FromItem
-    join: JoinClause | None
+    joins: tuple[JoinClause, ...]
     window: WindowClause | None
     where: exp.Expression | None
     group_by: tuple[exp.Expression, ...]
@@ -101,7 +102,7 @@ class SelectClauses:
 
     @property
     def input_names(self) -> tuple[str, ...]:
-        return (self.source.name,) if self.join is None else (self.source.name, self.join.right.name)
+        return (self.source.name, *(join.right.name for join in self.joins))
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,64 @@
+"""Runs the joins of a query in their order. The rows of each join are the left operand of the next."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from logctl.services.sql.model.continuous.inputs import ORDER_TYPE, QueryInput
+from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinStage, JoinTime
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, StreamJoin
+from logctl.services.sql.model.continuous.step_tables import StepTables, converted
+from logctl.services.sql.model.continuous.stream_join import FormerWindowedJoin, WindowedJoin
+from logctl.services.sql.model.continuous.table_join import TableJoin
+from logctl.services.sql.model.continuous.table_table_join import TableTableJoin
+
+
+class JoinSequence:
+    """Without joins, the source's rows pass unchanged. Windows after the joins close `delay_ms` later."""
+
+    def __init__(self, tables: StepTables, plan: QueryPlan, inputs: Sequence[QueryInput]) -> None:
+        self._inputs = inputs
+        self._stages: list[JoinStage] = []
+        left = JoinOperand({"l": inputs[0].row_type}, ORDER_TYPE)
+        for planned, item in zip(plan.joins, inputs[1:], strict=True):
+            right = JoinOperand({item.side: item.row_type}, ORDER_TYPE)
+            join = _with_comparable_keys(tables, planned, left, right)
+            stage: JoinStage
+            if plan.source.kind == "TABLE":
+                stage = TableTableJoin(tables, join, left, right, inputs[0].key_type)
+            elif join.right.kind == "TABLE":
+                stage = TableJoin(tables, join, left, right)
+            else:
+                stage = (FormerWindowedJoin if join.drops_expired else WindowedJoin)(tables, join, left, right)
+            self._stages.append(stage)
+            left = JoinOperand({**left.row_types, **right.row_types}, stage.order_type)
+        self.order_type = left.order_type
+        self.states = [state for stage in self._stages for state in stage.states]
+        self.delay_ms = sum(join.delay_ms for join in plan.joins)
+
+    def step(self, has_rows: Sequence[bool], time: JoinTime) -> str | None:
+        """Return a table or subquery with the joined rows, if there can be any. `has_rows`: for each input."""
+        rows, *others = (item.table if is_new else None for item, is_new in zip(self._inputs, has_rows, strict=True))
+        for stage, right in zip(self._stages, others, strict=True):
+            rows = stage.step(rows, right, time)
+        if rows is None or not self.delay_ms:
+            return rows
+        return f"(SELECT * REPLACE (_arrival_ms - {self.delay_ms} AS _arrival_ms) FROM {rows})"
+
+
+def _with_comparable_keys(tables: StepTables, join: StreamJoin, left: JoinOperand, right: JoinOperand) -> StreamJoin:
+    """Equal keys must have equal hashes, so both sides get the type in which DuckDB would compare them."""
+    [key_type] = tables.row(f"SELECT typeof(coalesce(NULL::{join.left_key.type}, NULL::{join.right_key.type}))")
+    left_key, right_key = converted(join.left_key, key_type), converted(join.right_key, key_type)
+    if join.right.window_size_ms is not None:
+        left_key, right_key = _with_window(left_key, left.row_types), _with_window(right_key, right.row_types)
+    return join._replace(left_key=left_key, right_key=right_key)
+
+
+def _with_window(key: SqlExpression, sides: Collection[str]) -> SqlExpression:
+    """Windowed keys are equal only if their windows are."""
+    start, end = (", ".join(f'{side}."{bound}"' for side in sides) for bound in ("WINDOWSTART", "WINDOWEND"))
+    return SqlExpression(
+        f"CASE WHEN ({key.sql}) IS NOT NULL THEN {{'k': {key.sql}, 's': coalesce({start}), 'e': coalesce({end})}} END",
+        f"STRUCT(k {key.type}, s BIGINT, e BIGINT)",
+    )
