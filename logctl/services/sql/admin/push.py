@@ -43,11 +43,17 @@ _POLL_S: Final = 0.2
 _FETCH_BYTES: Final = 2 << 20
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
 _FAILED_ROW: Final = "failed row"
+_LATE: Final = "late record"
+_UNMATCHED: Final = "unmatched record"
 _FAILED_EXPRESSION: Final = "a SQL expression caused an overflow, a bad cast or a division by zero"
 
 
-def _affected(count: int, noun: str) -> str:
-    """A failed row stays in the result."""
+def _affected(count: int, noun: str, plan: QueryPlan) -> str:
+    """A failed row stays in the result, and so may a join's unmatched or late record."""
+    if noun == _UNMATCHED:
+        return f"{counted(count, 'record')} had no join partner"
+    if noun == _LATE and plan.joins:
+        return f"{counted(count, 'record')} came late"
     if noun == _FAILED_ROW:
         return f"the query used NULL for a failed calculation in {counted(count, 'row')}"
     return f"{counted(count, noun)} left out"
@@ -125,7 +131,7 @@ class _PushRun:
             raise OperationFailed(f"the query has failed: {str(error).partition(chr(10))[0]}") from None
         finally:
             self.notices += [
-                f"{_affected(count, noun)} in all"
+                f"{_affected(count, noun, self._plan)} in all"
                 for noun, count in self._left_out.items()
                 if count > self._announced[noun]
             ]
@@ -198,17 +204,21 @@ class _PushRun:
         """The first records of each kind are reported at once, and the totals at the end."""
         first = result.first_unreadable
         where = f"partition {first.partition} of {first.topic}, offset {first.offset}: {first.reason}" if first else ""
+        late = "the window's grace period had ended"
+        if self._plan.joins:
+            late = "the grace period had ended, so partners or windows may have been missed"
         reasons = {
             "unreadable record": (result.unreadable, f"the first is in {where}"),
             _FAILED_ROW: (result.failed_rows, _FAILED_EXPRESSION),
-            "late record": (result.late, "the window's grace period had ended"),
+            _LATE: (result.late, late),
+            _UNMATCHED: (result.unmatched or 0, "JOIN leaves such a record out, and an outer join adds NULLs to it"),
         }
         for noun, (count, reason) in reasons.items():
-            if count and self._options.strict and noun != "late record":
+            if count and self._options.strict and noun not in (_LATE, _UNMATCHED):
                 effect = "" if noun == _FAILED_ROW else " would be left out of the query's result"
                 raise OperationFailed(f"{counted(count, noun)}{effect}: {reason}", "leave out --strict")
             if count and not self._left_out[noun]:
-                self.notices.append(f"{_affected(count, noun)}: {reason}")
+                self.notices.append(f"{_affected(count, noun, self._plan)}: {reason}")
                 self._announced[noun] = count
             self._left_out[noun] += count
 

@@ -74,6 +74,8 @@ class QueryStatus(NamedTuple):
     changelog_bytes: int | None = None
     changelog_problem: str | None = None
     changelog_advice: str | None = None
+    unmatched: int | None = None
+    """The records without a partner in a join. None if the query has no join that counts them."""
 
     def is_stale(self, now_ms: int) -> bool:
         """Whether no instance looks after the query: its instance has stopped, or the heartbeats have."""
@@ -103,6 +105,7 @@ def parse_status(value: bytes | None) -> QueryStatus | None:
         and all(isinstance(text, str | None) for text in (status.changelog_problem, status.changelog_advice))
         and isinstance(status.is_state_saved, bool | None)
         and isinstance(status.changelog_bytes, int | None)
+        and isinstance(status.unmatched, int | None)
         and isinstance(status.records_per_s, int | float)
     )
     return status if is_valid else None

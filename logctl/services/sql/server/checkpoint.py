@@ -53,6 +53,7 @@ class QueryTotals(NamedTuple):
     unreadable: int = 0
     first_unreadable: str | None = None
     failed_rows: int = 0
+    unmatched: int | None = None
 
 
 class QueryCheckpoint(NamedTuple):

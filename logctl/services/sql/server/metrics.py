@@ -59,6 +59,9 @@ class SqlMetrics(ServiceMetrics):
         skipped = Family(
             "logctl_sql_query_skipped_records_total", "counter", "Records that the query skipped.", ("query", "reason")
         )
+        unmatched = Family(
+            "logctl_sql_query_unmatched_records_total", "counter", "Records without a partner in a join.", _QUERY
+        )
         failures = Family("logctl_sql_query_failures_total", "counter", "Times that the SQL query failed.", _QUERY)
         rows = Family("logctl_sql_query_state_rows", "gauge", "Rows in the query's local state.", _QUERY)
         saved = Family(
@@ -78,9 +81,11 @@ class SqlMetrics(ServiceMetrics):
             written.add(status.written, status.id)
             for reason, field in _SKIPPED.items():
                 skipped.add(getattr(status, field), status.id, reason)
+            if status.unmatched is not None:
+                unmatched.add(status.unmatched, status.id)
             failures.add(worker.failures, status.id)
             rows.add(status.state_rows, status.id)
-        yield from (read, written, skipped, failures, rows, saved, size)
+        yield from (read, written, skipped, unmatched, failures, rows, saved, size)
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:
         """The ends come from the cluster, because a paused or failed query reads nothing while its lag grows."""

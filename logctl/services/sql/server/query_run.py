@@ -351,4 +351,5 @@ def _added(totals: QueryTotals, result: StepResult, records: Sequence[NewRecord]
         totals.unreadable + result.unreadable,
         first_unreadable,
         totals.failed_rows + result.failed_rows,
+        None if result.unmatched is None else (totals.unmatched or 0) + result.unmatched,
     )

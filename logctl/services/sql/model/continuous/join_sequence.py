@@ -34,6 +34,9 @@ class JoinSequence:
             left = JoinOperand({**left.row_types, **right.row_types}, stage.order_type)
         self.order_type = left.order_type
         self.states = [state for stage in self._stages for state in stage.states]
+        self.counts_unmatched = plan.source.kind == "STREAM" and any(
+            join.kind != "INNER" or not join.drops_expired for join in plan.joins
+        )
         self.delay_ms = sum(join.delay_ms for join in plan.joins)
 
     def step(self, has_rows: Sequence[bool], time: JoinTime) -> str | None:

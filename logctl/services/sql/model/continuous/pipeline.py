@@ -34,7 +34,7 @@ class ResultChange(NamedTuple):
 class StepResult(NamedTuple):
     """The counts are those of one step. `watermark_ms`: None until every partition has a stream time or is idle.
     `highest_ms`: the highest stream time of the inputs that move the watermark. `unmatched`: the records of streams
-    for which a join has found no partner."""
+    for which a join has found no partner; None if the query has no join that counts them."""
 
     records_read: int = 0
     late: int = 0
@@ -43,7 +43,7 @@ class StepResult(NamedTuple):
     watermark_ms: int | None = None
     first_unreadable: FirstUnreadable | None = None
     highest_ms: int = NO_TIME
-    unmatched: int = 0
+    unmatched: int | None = None
 
 
 class QueryPipeline:
@@ -61,9 +61,7 @@ class QueryPipeline:
         self._tables = tables = StepTables(database)
         self.state_changes = tables.changes
         self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
-        self._timed_topics = {
-            side: relation.topic for side, relation in plan.sides.items() if relation.topic not in plan.lookup_topics
-        }
+        self._timed_topics = plan.timed_topics
         self._output = StepOutput(tables, plan, schemas)
         self._joins = JoinSequence(tables, plan, self._inputs)
         self.joined_rows: str | None = None
@@ -107,7 +105,7 @@ class QueryPipeline:
             watermark_ms=None if time.watermark_ms == NO_TIME else time.watermark_ms,
             first_unreadable=next((item.first_unreadable for item in loaded if item.first_unreadable), None),
             highest_ms=time.highest_ms(self._timed_topics),
-            unmatched=self._tables.unmatched,
+            unmatched=self._tables.unmatched if self._joins.counts_unmatched else None,
         )
 
     def restore_watermark(self, watermark_ms: int | None) -> None:

@@ -197,6 +197,11 @@ class QueryPlan(NamedTuple):
         tables = (join.right.topic for join in self.joins if join.right.kind == "TABLE")
         return frozenset(tables if self.source.kind == "STREAM" else ())
 
+    @property
+    def timed_topics(self) -> dict[str, str]:
+        """The topics that move the watermark, by side."""
+        return {side: item.topic for side, item in self.sides.items() if item.topic not in self.lookup_topics}
+
 
 def side_name(number: int) -> str:
     """Return the name of a query's input in expressions: `l`, `r`, `r2`, `r3`, ..."""

@@ -45,20 +45,19 @@ def affects_state(plan: QueryPlan, relation: SqlRelation) -> bool:
 
 
 def _join_delay_ms(plan: QueryPlan) -> int:
-    join = next(iter(plan.joins), None)
-    return max(join.before_ms, join.after_ms) + join.grace_ms if join is not None and _joins_streams(plan) else 0
+    return sum(join.delay_ms for join in plan.joins)
 
 
 def highest_stream_time_ms(database: duckdb.DuckDBPyConnection, plan: QueryPlan) -> int:
-    return EventTime.load(database).highest_ms("lr" if _joins_streams(plan) else "l")
+    return EventTime.load(database).highest_ms(plan.timed_topics)
 
 
 def result_delay_ms(plan: QueryPlan) -> int | None:
     """How far behind the watermark the results may be that wait for it. None: no result waits for the watermark."""
     if plan.window is not None and plan.emit_final:
         return plan.window.size_ms + plan.window.grace_ms + _join_delay_ms(plan)
-    is_outer = any(join.kind != "INNER" for join in plan.joins)
-    return _join_delay_ms(plan) if is_outer and _joins_streams(plan) else None
+    is_waiting = any(join.kind != "INNER" and join.right.kind == "STREAM" and join.has_grace for join in plan.joins)
+    return _join_delay_ms(plan) if is_waiting else None
 
 
 class StateFingerprints:
