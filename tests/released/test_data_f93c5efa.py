@@ -157,7 +157,20 @@ def rows(cluster, query):
     return cluster("sql", query, "-o", "csv").split()[1:]
 
 
-def test_sums_and_windows_go_on_from_their_state(source):
+def described(cluster, query):
+    return cluster.json("query", "describe", query)["queries"][0]
+
+
+def lose_state(cluster, query):
+    """Deletes the state folder of a query that has been asked to pause."""
+    settles(
+        lambda: (described(cluster, query)["state"], bool(described(cluster, query)["instance"])), ("paused", True), 60
+    )
+    [folder] = cluster.folder.glob(f"source/sql/*/*/query-{described(cluster, query)['name']}")
+    shutil.rmtree(folder)
+
+
+def test_sums_and_windows_go_on_from_their_state_and_get_a_changelog(source):
     """The input was trimmed, so no rebuild can find alice's 42, or her 12 in the open window."""
     sales = (("alice", 1, 90_000), ("bob", 100, 130_000))
     lines = [json.dumps({"customer": name, "amount": amount, "placed": placed}) for name, amount, placed in sales]
@@ -167,12 +180,18 @@ def test_sums_and_windows_go_on_from_their_state(source):
     settles(lambda: rows(source, windows), ["0,alice,30", "0,bob,5", "60000,alice,13"], 60)
     assert len(values(SOURCE, "PER_MINUTE")) == 3, "no window is written twice"
 
+    settles(lambda: described(source, "totals")["is_state_saved"], True, 60)
+    source("query", "pause", "totals", "-y")
+    lose_state(source, "totals")
+    source(
+        "record", "produce", "sales", stdin=json.dumps({"customer": "alice", "amount": 7, "placed": 130_000}).encode()
+    )
+    source("query", "resume", "totals", "-y")
+    settles(lambda: rows(source, "SELECT customer, total FROM totals ORDER BY 1"), ["alice,50", "bob,105"], 60)
 
-def test_a_paused_query_goes_on_when_the_pause_is_undone(source):
-    def states():
-        return {query["sink"]: query["state"] for query in source.json("query", "list")["queries"]}
 
-    settles(lambda: states()["VIEWS"], "paused", 60)
+def test_a_paused_query_that_has_lost_its_state_is_rebuilt_when_the_pause_is_undone(source):
+    lose_state(source, "views")
     source("record", "produce", "clicks", stdin=b'{"page": "home"}\n')
     undo(source, "query pause")
     settles(lambda: rows(source, "SELECT page, total FROM views"), ["home,3"], 60)

@@ -21,13 +21,13 @@ from logctl.client.connections import Client
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
-from logctl.client.positions import BEGINNING, END
+from logctl.client.positions import BEGINNING, END, ranges
 from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster
 from logctl.client.transactions import TransactionalProducer
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
 from logctl.services.sql.model.definitions import QueryDefinition
-from logctl.services.sql.model.status import QueryStatus
+from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryStatus
 from logctl.wire.records import NewRecord
 
 PATIENCE_S = 120.0
@@ -94,6 +94,19 @@ class SqlTopics:
             producer.flush()
             producer.abort() if aborts else producer.commit()
             type(producer)(cluster, "test", ProduceOptions(), lambda: 0).init(Deadline(PATIENCE_S))  # awaits markers
+
+    def expire(self, topic: str) -> None:
+        """Delete all records, as retention would. A query may not have passed the last marker, so that stays."""
+        with self.cluster() as cluster:
+            cluster.refresh(Deadline(PATIENCE_S), [topic])
+            held = ranges(cluster, cluster.leaders, True, Deadline(PATIENCE_S))
+        for (_, number), offsets in held.items():
+            self.admin.delete_before(topic, number, max(offsets.end - 1, 0))
+
+    def changelogs(self) -> set[str]:
+        with self.cluster() as cluster:
+            topics = cluster.refresh(Deadline(PATIENCE_S), None).topics
+        return {topic.name for topic in topics if topic.name.startswith(CHANGELOG_PREFIX)}
 
     def records(self, topic: str) -> list[tuple[bytes | None, bytes | None]]:
         """The committed keys and values."""

@@ -29,6 +29,7 @@ _QUERIES_SHOWN: Final = 10
 class QueryCode(Enum):
     STOPPED = auto()
     WATERMARK_AHEAD = auto()
+    CHANGELOG = auto()
 
 
 def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding] | None:
@@ -88,6 +89,9 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             sentence = f"the state of the SQL query is unknown: {condition.problem}"
             findings.append(HealthFinding(SQL_CHECK, FindingSeverity.INFO, subject, sentence, condition.advice or ""))
         if status := condition.status:
+            if status.changelog_problem:
+                finding = _warning(subject, status.changelog_problem, status.changelog_advice)
+                findings.append(finding._replace(code=QueryCode.CHANGELOG))
             counts = {"late record": status.late, "unreadable record": status.unreadable}
             left_out = [counted(number, noun) for noun, number in counts.items() if number]
             facts = [f"has skipped {', '.join(left_out)}"] if left_out else []
@@ -105,6 +109,14 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
 def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """Pure."""
     listing = read_remedy("list the queries", ["sql", "query", "list"])
+    if unsaved := unexplained.take(lambda finding: finding.code is QueryCode.CHANGELOG):
+        first, *effects = (f"{finding.subject}: {finding.sentence}" for finding in unsaved)
+        which = unsaved[0].subject if len(unsaved) == 1 else f"{len(unsaved):,} continuous queries"
+        title = f"The SQL service cannot keep the changelog of {which}"
+        hint = unsaved[0].hint
+        yield cause(
+            "service-problem", "warning", _SERVICE, title, first, hint=hint, effects=effects, remedies=[listing]
+        )
     stopped = unexplained.take(lambda finding: isinstance(finding.code, QueryCode))
     if len(stopped) > _QUERIES_SHOWN:
         first, *effects = (f"{finding.subject}: {finding.sentence}" for finding in stopped)

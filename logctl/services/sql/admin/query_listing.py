@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, TypedDict
 from logctl.admin.listings.columns import DETAIL, USEFUL, count, frequency, moment, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import count_text, rate_count_text, time_text
+from logctl.admin.listings.units import count_text, rate_count_text, size_text, time_text
 
 
 class ListedQuery(TypedDict):
@@ -50,6 +50,12 @@ class DescribedQuery(ListedQuery):
     written: int | None
     first_unreadable: str | None
     state_rows: int | None
+    is_state_saved: Annotated[
+        bool | None, "whether the query's state would survive a takeover; null if unknown or if the query has no state"
+    ]
+    changelog_topic: Annotated[str | None, "the topic in which the SQL service saves the query's state"]
+    changelog_bytes: Annotated[int | None, "size of the changelog's records that a restore of the state reads"]
+    changelog_problem: Annotated[str | None, "what is wrong with the changelog, and how to fix it"]
     watermark_ms: int | None
     advice: Annotated[str | None, "how to fix the query's problem"]
     positions: list[ListedQueryPosition]
@@ -60,6 +66,13 @@ class DescribedQuery(ListedQuery):
 
 def listed_query(item: Mapping[str, Any]) -> dict[str, Any]:
     return {field: item[field] for field in ListedQuery.__annotations__}
+
+
+def _changelog_text(item: Mapping[str, Any]) -> str | None:
+    if item["is_state_saved"] is None:
+        return None
+    size = "" if item["changelog_bytes"] is None else f", {size_text(item['changelog_bytes'])}"
+    return f"topic {item['changelog_topic']}{size}{'' if item['is_state_saved'] else ', does not have the whole state'}"
 
 
 def _headline(item: Mapping[str, Any]) -> str:
@@ -75,6 +88,8 @@ def _headline(item: Mapping[str, Any]) -> str:
         held, failed = count_text(item["state_rows"]), count_text(item["failed_rows"])
         lines.append(f"  rows in the query's state: {held}; rows for which a SQL expression failed: {failed}")
     details = {
+        "changelog": _changelog_text(item),
+        "changelog problem": item["changelog_problem"],
         "watermark": time_text(item["watermark_ms"]),
         "first unreadable record": item["first_unreadable"],
         "problem": item["problem"],

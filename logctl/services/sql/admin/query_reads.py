@@ -211,6 +211,12 @@ def _item(
         "written": status.written if status else None,
         "first_unreadable": first_unreadable,
         "state_rows": status.state_rows if status else None,
+        "is_state_saved": status.is_state_saved if status else None,
+        "changelog_topic": query.changelog_topic if status and status.is_state_saved is not None else None,
+        "changelog_bytes": status.changelog_bytes if status else None,
+        "changelog_problem": f"{status.changelog_problem}; {status.changelog_advice}"
+        if status and status.changelog_problem
+        else None,
         "watermark_ms": status.watermark_ms if status else None,
         "advice": condition.advice,
         "positions": [cast(ListedQueryPosition, position._asdict()) for position in positions or ()],

@@ -29,7 +29,7 @@ from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, Declined, OperationFailed
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.admin.service_rights import (
     SERVICE_PRINCIPAL,
@@ -39,7 +39,7 @@ from logctl.services.sql.admin.service_rights import (
     open_definitions_warnings,
 )
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
-from logctl.services.sql.model.status import STATUS_TOPIC
+from logctl.services.sql.model.status import CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, STATUS_TOPIC, changelog_grant
 
 _NOTHING: Final = Plan("")
 
@@ -66,22 +66,24 @@ def service_rule(operation: str, resource_type: str, name: str, pattern_type: st
 
 def service_rules(queries: Iterable[QueryDefinition]) -> list[Rule]:
     """The ACLs for the queries that the service runs. A definition that a client wrote directly may name the topic '*',
-    or write to an internal topic, which no statement can: these get no ACL."""
+    or a changelog, or write to an internal topic, which no statement can: these get no ACL."""
     rights = (right for query in queries if query.engine == "logctl" for right in query.topic_rights)
     return [
         service_rule(operation, "topic", topic)
         for operation, topic in dict.fromkeys(rights)
-        if legal(topic)
+        if legal(topic) and not topic.startswith(CHANGELOG_PREFIX)
         if operation == "read" or not (topic.startswith("__") or topic in (DEFINITIONS_TOPIC, STATUS_TOPIC))
     ]
 
 
 def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> None:
     """Raises AccessDenied unless this login may read the queries' inputs and write their results. A cluster that does
-    not report authorized operations refuses nothing here."""
-
+    not report authorized operations refuses nothing here. Raises Declined for a query that uses a changelog."""
     if not (rights := dict.fromkeys(right for query in queries for right in query.topic_rights)):
         return
+    if reserved := [topic for _, topic in rights if topic.startswith(CHANGELOG_PREFIX)]:
+        message = f"no continuous query may use topic {reserved[0]}, whose name is reserved for the state of a query"
+        raise Declined(message, "name another topic")
     allowed = topic_operations(cluster, sorted({topic for _, topic in rights}), deadline)
     if lacking := [(operation, topic) for operation, topic in rights if _lacks(allowed.get(topic, -1), operation)]:
         named = ", ".join(f"{operation.title()} on topic {topic}" for operation, topic in lacking)
@@ -106,7 +108,9 @@ def grant_plan(cluster: Cluster, queries: Collection[QueryDefinition], deadline:
     with suppress(AccessDenied, OperationFailed):  # the ACLs are hidden from this login, or the cluster has none
         if queries and (rules := acls.list_rules(cluster, Filter(), deadline)):
             access = ClusterAccess(rules, read_settings(cluster, deadline))
-            warnings = open_result_warnings(queries, access, has_service=_knows_service(cluster, rules, deadline))
+            has_service = _knows_service(cluster, rules, deadline)
+            warnings = open_result_warnings(queries, access, has_service=has_service)
+            warnings += _changelog_warnings(queries, access, has_service=has_service)
             return plan._replace(warnings=(*plan.warnings, *warnings))
     return plan
 
@@ -131,6 +135,29 @@ def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAcce
             f"{command}{'' if is_service else ' for the login that runs the query'}"
         )
     return warnings
+
+
+def _changelog_warnings(queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool) -> list[str]:
+    """A warning if a query may have state, and its changelog is open to everyone or closed to the service."""
+    command = changelog_grant(SERVICE_PRINCIPAL if has_service else "User:NAME")
+    command += "" if has_service else " for the login of the SQL service"
+    for query in queries:
+        if query.engine != "logctl" or (query.sink.kind == "STREAM" and len(query.inputs) == 1):
+            continue
+        needed = [service_rule(operation, "topic", query.changelog_topic) for operation in CHANGELOG_OPERATIONS]
+        if not access.rules_on(needed[0]) and access.settings.allow_without_acl is not False:
+            if closed := [topic for topic in query.input_topics if _is_closed(topic, access)]:
+                return [
+                    f"the topics {CHANGELOG_PREFIX}* have no ACL: {open_condition(access.settings.allow_without_acl)}, "
+                    f"everyone can read there what the query keeps of topic {listed(closed)}; "
+                    f"to close them, run {command}"
+                ]
+        elif has_service and missing_rules(needed, access) != ([], []):
+            return [
+                f"the SQL service lacks rights on the topics {CHANGELOG_PREFIX}*, so the query's state may not survive "
+                f"a takeover; an administrator runs {command}"
+            ]
+    return []
 
 
 def _is_closed(topic: str, access: ClusterAccess) -> bool:

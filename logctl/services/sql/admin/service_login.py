@@ -32,7 +32,13 @@ from logctl.services.sql.admin.query_rights import (
 )
 from logctl.services.sql.admin.service_rights import SERVICE_USER, open_definitions_warnings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
-from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC, query_group
+from logctl.services.sql.model.status import (
+    CHANGELOG_OPERATIONS,
+    CHANGELOG_PREFIX,
+    ELECTION_GROUP,
+    STATUS_TOPIC,
+    query_group,
+)
 
 _OWN_RULES: Final = (
     *(service_rule(operation, "topic", DEFINITIONS_TOPIC) for operation in ("read", "describe-configs", "create")),
@@ -41,6 +47,10 @@ _OWN_RULES: Final = (
     service_rule("write", "transactional-id", query_group(""), "prefixed"),
 )
 """What the service needs without any query."""
+_CHANGELOG_RULES: Final = tuple(
+    service_rule(operation, "topic", CHANGELOG_PREFIX, "prefixed") for operation in CHANGELOG_OPERATIONS
+)
+"""Granted also where a topic without ACLs is open: these topics are for the service alone."""
 _SPREAD_S: Final = 10.0
 
 
@@ -71,6 +81,7 @@ class ServiceLogin(NamedTuple):
         is_open = start_options.load(self.folder).settings.get(ALLOW_WITHOUT_ACL, "").strip().lower() == "true"
         access = ClusterAccess(list_rules(cluster, Filter(), deadline), AuthorizerSettings(allow_without_acl=is_open))
         missing, warnings = missing_rules([*_OWN_RULES, *service_rules(queries)], access)
+        missing += [rule for rule in _CHANGELOG_RULES if rule not in access.rules]
         warnings += [
             f"the SQL service gets the rights of the existing query {query.id}, which reads "
             f"{', '.join(query.input_topics)} and writes {query.sink.topic}; `logctl sql query terminate` revokes them"

@@ -7,10 +7,12 @@ from typing import Final
 
 from logctl.admin.access.acl_rules import Filter, Rule
 from logctl.admin.wording import listed
+from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
 SERVICE_USER: Final = "logctl-sql"
 """`logctl up --secure` creates this user. On any cluster that knows it, plans maintain its rights."""
 SERVICE_PRINCIPAL: Final = f"User:{SERVICE_USER}"
+_OWN_TOPICS: Final = ("topic _logctl_sql_", f"topic {CHANGELOG_PREFIX}")
 _WRITES_DEFINITIONS: Final = Filter(
     resources=(("topic", "_logctl_sql_definitions"),),
     pattern_type="match",
@@ -50,7 +52,7 @@ def reach_warnings(granted: Iterable[Rule], present: Collection[Rule]) -> list[s
     for operation in ("read", "write"):
         rights = Filter((SERVICE_PRINCIPAL,), (), (("topic", None),), "any", (operation, "all"), "allow")
         topics = [rule.resource for rule in present if rights.matches(rule)]
-        if topics := [topic for topic in topics if not topic.startswith("topic _logctl_sql_")]:
+        if topics := [topic for topic in topics if not topic.startswith(_OWN_TOPICS)]:
             reach.append(f"{operation} {listed(topics, 10)}")
     return [
         f"with Write on topic _logctl_sql_definitions, {listed(writers)} can end any continuous query, and can have a "
@@ -59,9 +61,27 @@ def reach_warnings(granted: Iterable[Rule], present: Collection[Rule]) -> list[s
     ]
 
 
+def changelog_warnings(rules: Iterable[Rule]) -> list[str]:
+    """A warning if these ACLs open changelogs to a principal other than the service's. An ACL for all topics opens the
+    inputs too, and gets no warning."""
+
+    def opens_changelogs(rule: Rule) -> bool:
+        name = rule.resource_name
+        is_wider = rule.pattern_type == "prefixed" and CHANGELOG_PREFIX.startswith(name)
+        is_access = (rule.resource_type, rule.permission) == ("topic", "allow") and rule.operation in ("read", "all")
+        return is_access and (is_wider or name.startswith(CHANGELOG_PREFIX))
+
+    if not (readers := sorted({rule.principal for rule in rules if opens_changelogs(rule)} - {SERVICE_PRINCIPAL})):
+        return []
+    return [
+        f"{listed(readers)} can read topics {CHANGELOG_PREFIX}*, where continuous queries keep data of their inputs; "
+        "only the login of the SQL service needs that right"
+    ]
+
+
 def grant_warnings(granted: Collection[Rule], present: Collection[Rule]) -> list[str]:
     """Return the warnings of a plan that adds ACLs."""
-    warnings = reach_warnings(granted, sorted(present))
+    warnings = [*reach_warnings(granted, sorted(present)), *changelog_warnings(granted)]
     if any((rule.principal, rule.resource_type) == (SERVICE_PRINCIPAL, "topic") for rule in granted):
         warnings += open_definitions_warnings([*present, *granted], None)
     return warnings

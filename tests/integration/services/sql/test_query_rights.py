@@ -14,6 +14,7 @@ from logctl.embedded import Node
 from logctl.services.sql.admin.query_rights import ClusterAccess, missing_rules, service_rule, service_rules
 from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, reach_warnings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
+from logctl.services.sql.model.status import CHANGELOG_PREFIX
 
 AUTHOR = "User:ANONYMOUS"
 SETTINGS = {
@@ -146,6 +147,32 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
         operator.run(*command, "-y")
         grant(operator, AUTHOR, "all", "--topic", command[-1])
     assert commands() == []
+
+
+def test_the_preview_says_who_can_use_the_changelog(operator) -> None:
+    def command() -> list[str]:
+        preview = operator.run("query", "apply", TOTALS, "--dry-run").err
+        return " ".join(re.findall(r"`logctl (acl grant [^`]+ prefixed)`", preview)).split()
+
+    assert command() == []
+    grant(operator, AUTHOR, "all", "--topic", "orders")
+    closing = command()  # everyone could read the state of a closed topic
+    assert CHANGELOG_PREFIX in closing
+    assert CHANGELOG_PREFIX in grant(operator, AUTHOR, "read", "--topic", "_logctl_ch", "--pattern", "prefixed")
+    assert command() == closing  # the service could not write it
+    assert "can read" not in operator.run(*closing, "-y").err
+    assert command() == []
+
+
+def test_no_query_is_defined_or_granted_a_right_on_a_changelog(operator) -> None:
+    topic = f"{CHANGELOG_PREFIX}CTAS_OTHER_1"
+    operator.run("topic", "create", topic)
+    operator.apply(f"CREATE STREAM state (data BYTES) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='KAFKA')")
+    assert topic in operator.sql("CREATE STREAM copied AS SELECT * FROM state", code=5).err
+    operator.apply(LARGE)
+    query = operator.query("LARGE")
+    inputs, sink = (query.inputs[0]._replace(topic=topic),), query.sink._replace(topic=topic)
+    assert service_rules([query._replace(inputs=inputs, sink=sink)]) == []
 
 
 def test_a_reader_without_the_definitions_is_told_that_a_name_is_a_topic(operator) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from pathlib import Path
 
@@ -42,6 +43,7 @@ def test_a_standby_takes_over_from_a_paused_instance_and_hands_back(tmp_path: Pa
             topics.produce(ORDERS[:20])
             instance = topics.wait_for(query, state="running", read=20).instance
             old.pause()
+            topics.expire("orders")
             with SqlServiceProcess(tmp_path / "new", node.address, "--session-timeout", "2m") as new:
                 topics.produce(ORDERS[20:40])
                 successor = topics.wait_for(query, state="running", read=40).instance
@@ -83,17 +85,19 @@ def test_queries_are_paused_resumed_and_terminated_and_fail_alone(tmp_path: Path
 
         [folder] = service.state_dir.glob(f"*/*/query-{query.id}")
         assert folder.stat().st_mode & 0o077 == 0
-        topics.sql(f"TERMINATE {query.id};")
+        assert topics.changelogs() == {other.changelog_topic}  # the filter has no state
+        topics.sql(f"TERMINATE {query.id}; TERMINATE {other.id};")
         wait_until(lambda: query.id not in topics.statuses() and not folder.exists(), "the cleanup", PATIENCE_S)
+        wait_until(lambda: not topics.changelogs(), "the deletion of the changelog", PATIENCE_S)
         service.stop()
 
 
 def test_each_missing_right_is_named_and_the_query_goes_on_when_it_is_granted(tmp_path: Path) -> None:
     with scram_node(tmp_path, SQL_NODE_SETTINGS | AUTHORIZER) as node:
         topics = SqlTopics(node.address)
-        topics.sql(CASES["filter"].create("filter"))
+        topics.sql(CASES["aggregate"].create("aggregate"))
         topics.produce(ORDERS)
-        query = topics.query("filter")
+        query = topics.query("aggregate")
         (tmp_path / "password").touch(0o600)
         (tmp_path / "password").write_text("kafka-secret")
         password = f"file:{tmp_path / 'password'}"
@@ -117,13 +121,25 @@ def test_each_missing_right_is_named_and_the_query_goes_on_when_it_is_granted(tm
                 "needs Read on topic orders: ": "--topic orders --operation Read",
                 f"Write on transactional id {query.group_id}": f"--transactional-id {query.group_id} --operation Write",
                 f"Read on group {query.group_id}": f"--group {query.group_id} --operation Read",
-                "needs Write on topic filter: topic filter": "--topic filter --operation Write",
+                "needs Write on topic aggregate: topic aggregate": "--topic aggregate --operation Write",
             }.items():
                 service.wait_for_log(missing)
                 kind, name, _, operation = permission.split()
                 assert f"acl grant --principal User:sql --operation {operation.lower()} {kind} {name}`" in service.log
                 grant(permission)
-            wait_for_result(topics, "filter", ORDERS)
+            wait_for_result(topics, "aggregate", ORDERS)
+
+            topics.wait_for(query, state="running", is_state_saved=False)
+            health = run_command("cluster", "health", "-b", node.address).out
+            assert query.changelog_topic in health
+            described = run_command("query", "describe", query.id, "-b", node.address).out
+            [words] = re.findall(r"`logctl (acl grant [^`]+)`", described)
+            topics.logctl(*words.split())
+            topics.sql(f"PAUSE {query.id};")  # sooner than the next check of the rights
+            topics.wait_for(query, state="paused")
+            topics.sql(f"RESUME {query.id};")
+            topics.wait_for(query, state="running", is_state_saved=True, changelog_problem=None)
+            assert topics.changelogs() == {query.changelog_topic}
 
 
 def test_up_starts_the_service_with_its_state_in_the_data_folder_and_its_own_login(tmp_path: Path, monkeypatch) -> None:
@@ -151,6 +167,12 @@ def test_up_starts_the_service_with_its_state_in_the_data_folder_and_its_own_log
         assert run_command("record", "produce", "in", stdin=b'{"n": 1}').code == 0
         wait_until(lambda: query_states() == {"EARLY": "running", "LATE": "waiting"}, "the states", PATIENCE_S)
         wait_until(lambda: logctl("record", "consume", "EARLY").out.strip() == '{"N":1}', "the result", PATIENCE_S)
+        logctl("query", "apply", "CREATE TABLE counts AS SELECT n, COUNT(*) FROM s GROUP BY n", *PATIENT)
+        wait_until(
+            lambda: logctl("query", "describe", "counts", "-o", "json").json["queries"][0]["is_state_saved"],
+            "a changelog",
+            PATIENCE_S,
+        )
         logctl("down", *PATIENT)
         assert states() == {}
     finally:

@@ -135,13 +135,6 @@ class QueryCase:
         wait_until(is_compacted, f"the compaction of {topic}", PATIENCE_S)
         self.topics.admin.change("topic", topic, {"cleanup.policy": "delete"})
 
-    def expire(self, topic: str) -> None:
-        """Delete all records, as retention would."""
-        with self.topics.cluster() as cluster:
-            cluster.refresh(Deadline(PATIENCE_S), [topic])
-            [held] = ranges(cluster, [(topic, 0)], True, Deadline(PATIENCE_S)).values()
-        self.topics.admin.delete_before(topic, 0, max(held.end - 1, 0))  # a query may not have passed the last marker
-
     @contextmanager
     def without_changelog(self) -> Iterator[None]:
         """The query begins with the checkpoint of a release without changelogs, and cannot use a changelog topic."""
@@ -191,7 +184,7 @@ def test_results_and_state_are_written_once_whatever_the_point_of_failure(case_o
     for number, (owner, name, error) in enumerate(POINTS_OF_FAILURE):
         with case.run(instance) as run, monkeypatch.context() as patch:
             case.read(run, number)
-            case.expire(case.s)
+            case.topics.expire(case.s)
             case.send(case.s, "a")
             patch.setattr(owner, name, failing_after(getattr(owner, name), error))
             patch.setattr(TransactionalProducer, "abort", lambda _: None)
@@ -227,7 +220,7 @@ def test_a_damaged_database_is_restored_although_the_input_has_expired(case_of) 
     case = case_of(COUNT)
     case.send(case.s, "a", "a")
     case.run_until(2)
-    case.expire(case.s)
+    case.topics.expire(case.s)
     (case.folder / "one/state.duckdb").write_bytes(b"damaged" * 3000)
     case.send(case.s, "a")
     case.run_until(3)
@@ -241,7 +234,7 @@ def test_a_takeover_keeps_the_open_windows_and_the_event_time(case_of) -> None:
     for count, second in enumerate((0, 10, 11), 1):
         case.send(case.s, "a", second=second)
         case.run_until(count)
-    case.expire(case.s)
+    case.topics.expire(case.s)
     for second in (0, 10):
         case.send(case.s, "a", second=second)
     with case.run("other") as run:
@@ -333,7 +326,7 @@ def test_a_query_without_a_changelog_is_rebuilt_from_its_input_and_then_gets_a_c
         case.run_until(2)
     case.send(case.s, "a")
     case.run_until(3, "second")
-    case.expire(case.s)
+    case.topics.expire(case.s)
     case.send(case.s, "a")
     case.run_until(4, "third")
     assert case.results() == [("a", 2), ("a", 3), ("a", 4)]

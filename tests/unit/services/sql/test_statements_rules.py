@@ -175,6 +175,12 @@ def test_queries_without_a_service_are_one_cause_and_new_queries_are_none() -> N
     assert causes((A_TO_B._replace(created_ms=NOW_MS - 1000), None), (A_TO_B._replace(is_paused=True), None)) == []
 
 
+def test_running_queries_without_a_changelog_are_one_cause() -> None:
+    unsaved = [(copy(f"Q{number}", A, B), status("running", changelog_problem="no right")) for number in range(3)]
+    [title] = causes(*unsaved)
+    assert "changelog of 3 " in title
+
+
 def test_many_failed_queries_are_one_cause() -> None:
     failed = [(copy(f"Q{number}", A, B), status("failed", problem="lost")) for number in range(11)]
     assert causes(*failed[:2]) == ["Query Q0 has stopped", "Query Q1 has stopped"]
