@@ -51,6 +51,37 @@ def has_no_new_spelling(document: str, lower_names: Collection[str], known: Iter
     return _all(f"json_keys({document})", "k", check)
 
 
+def pointer(name: str) -> str:
+    """Return the JSON pointer to a member of an object. The name may have a NUL character."""
+    return f"""({quote_text(json.dumps("/" + name.replace("~", "~0").replace("/", "~1")))} ->> '$')"""
+
+
+def respelt(text: str, shape: FieldShape, depth: int = 0) -> str:
+    """Return JSON text with the names of the shape in place of their other spellings. An object with an unknown name,
+    or with two spellings of a name, stays as it is, and so does not fit."""
+    if not shape.has_other_spellings:
+        return text
+    inner = f"r{depth}"
+    if shape.element is not None:
+        each = f"CAST({respelt(f'CAST({inner} AS VARCHAR)', shape.element, depth + 1)} AS JSON)"
+        check = f"starts_with({text}, '[')"
+        value = f"to_json(list_transform({transformed(text, ['JSON'])}, lambda {inner}: {each}))"
+    else:
+        names = [name for alike in shape.spellings.values() for name in alike]
+        found = {name: f"{inner}[{number}]" for number, name in enumerate(names, 1)}
+        members, checks = [], []
+        for alike in shape.spellings.values():
+            values = ", ".join(found[name] for name in alike)
+            member = respelt(f"CAST(coalesce({values}) AS VARCHAR)", shape.fields[alike[0]], depth + 1)
+            members.append(f"{quote_text(alike[0])}, CAST({member} AS JSON)")
+            checks += [f"list_count([{values}]) < 2"] if len(alike) > 1 else []
+        rebuilt = f"if({all_of(checks)}, json_object({', '.join(members)}), NULL)"
+        check = f"starts_with({text}, '{{') AND {has_only_names(text, names)}"
+        extracted = f"json_extract({text}, [{', '.join(map(pointer, names))}])"
+        value = f"list_transform([{extracted}], lambda {inner}: {rebuilt})[1]"
+    return f"coalesce(CASE WHEN {check} THEN CAST({value} AS VARCHAR) END, {text})"
+
+
 def converted(text: str, shape: FieldShape) -> str:
     """The value of JSON text that fits the shape."""
     if shape.form in ("BIGINT", "DOUBLE", "BOOLEAN"):

@@ -19,6 +19,8 @@ from typing import Any, Final
 from logctl.services.sql.model.database import quote_name
 
 MOST_NESTED_FIELDS: Final = 200
+MOST_SPELLINGS: Final = 16
+"""Of one field."""
 MOST_DEPTH: Final = 8
 DECIMAL_DIGITS: Final = 38
 NUMBER_PATTERN: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?"
@@ -86,12 +88,11 @@ class FieldShape:
     def __init__(self, depth: int = 1) -> None:
         self.kinds: dict[str, tuple[int, int]] = {}
         self.fields: dict[str, FieldShape] = {}
+        self.spellings: dict[bytes, list[str]] = {}
+        """By the folded name of a field. The first spelling is the name in `fields`."""
         self.element: FieldShape | None = None
         self.scale = 0
         self._depth = depth
-        self._names: dict[bytes, str] = {}
-        """The first spelling of each field, by its folded name."""
-        self._other_spellings: dict[str, str] = {}
         self._has_only_number_strings = True
         self._has_times = False
         self._has_offsets = False
@@ -123,18 +124,17 @@ class FieldShape:
     def _observe_object(self, value: dict[str, Any], place: tuple[int, int]) -> None:
         seen = set()
         for spelling, child in value.items():
-            name = spelling if spelling in self.fields else self._names.get(folded(spelling), spelling)
-            is_new = name not in self.fields
-            if name in seen or (is_new and (len(self.fields) == MOST_NESTED_FIELDS or not is_plain_name(name))):
+            alike = self.spellings.setdefault(folded(spelling), [])
+            if spelling not in alike:
+                alike.append(spelling)
+            is_full = len(self.spellings) > MOST_NESTED_FIELDS or len(alike) > MOST_SPELLINGS
+            if is_full or alike[0] in seen or not is_plain_name(spelling):
                 self._is_opaque = True
                 return
-            if is_new:
-                self.fields[name] = FieldShape(self._depth + 1)
-                self._names[folded(name)] = name
-            elif name != spelling:
-                self._other_spellings.setdefault(name, spelling)
-            seen.add(name)
-            self.fields[name].observe(child, place)
+            if alike[0] not in self.fields:
+                self.fields[alike[0]] = FieldShape(self._depth + 1)
+            seen.add(alike[0])
+            self.fields[alike[0]].observe(child, place)
 
     def _observe_string(self, text: str) -> None:
         self._has_only_number_strings = self._has_only_number_strings and _NUMBER.fullmatch(text) is not None
@@ -176,18 +176,9 @@ class FieldShape:
 
     @property
     def has_other_spellings(self) -> bool:
-        """Whether `respelt` may change a value."""
-        is_merged = bool(self._other_spellings) and self.form == "STRUCT"
+        """Whether the type has a field, at any depth, that the records spell in several ways."""
+        is_merged = self.form == "STRUCT" and any(len(alike) > 1 for alike in self.spellings.values())
         return is_merged or any(child.has_other_spellings for child in self.children.values())
-
-    def respelt(self, value: Any) -> Any:
-        """Return an observed value with the names that the type has."""
-        if isinstance(value, dict) and self.form == "STRUCT":
-            named = ((self._names[folded(spelling)], child) for spelling, child in value.items())
-            return {name: self.fields[name].respelt(child) for name, child in named}
-        if isinstance(value, list) and self.form == "LIST" and self.element is not None:
-            return list(map(self.element.respelt, value))
-        return value
 
     @property
     def form(self) -> str:
@@ -245,8 +236,9 @@ class FieldShape:
             reason = "a STRUCT cannot represent its member names or nesting depth"
             return [f"record field {path} is read as JSON text: {reason}; use ->> to read a member"]
         remarks = [
-            f"the fields {name!r}, {other!r} of {path} differ only by case and are read as one field"
-            for name, other in self._other_spellings.items()
+            f"the fields {', '.join(map(repr, alike))} of {path} differ only by case and are read as one field"
+            for alike in self.spellings.values()
+            if len(alike) > 1
         ]
         return remarks + [remark for suffix, child in self.children.items() for remark in child.remarks(path + suffix)]
 
@@ -260,15 +252,6 @@ class FieldShape:
                 return [f"record field {path} is compared as text, which ignores offsets; write {path}::TIMESTAMP"]
         inner = [child.order_remarks(path + part, names, has_time_with_offset) for part, child in self.children.items()]
         return [remark for remarks in inner for remark in remarks]
-
-
-def json_text(value: Any) -> str:
-    """Return the JSON text of a value of `parse_object`, with its numbers as they were written."""
-    if isinstance(value, dict):
-        return "{" + ",".join(f"{json.dumps(name)}:{json_text(child)}" for name, child in value.items()) + "}"
-    if isinstance(value, list):
-        return f"[{','.join(map(json_text, value))}]"
-    return value if isinstance(value, NumberText) else json.dumps(value)
 
 
 def folded(name: str) -> bytes:

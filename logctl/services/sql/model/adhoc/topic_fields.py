@@ -10,13 +10,11 @@ from collections.abc import Collection, Iterable
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.services.sql.model.adhoc.shapes import FieldShape, NumberText, folded, is_plain_name
+from logctl.services.sql.model.adhoc.shapes import MOST_SPELLINGS, FieldShape, NumberText, folded, is_plain_name
 from logctl.services.sql.model.continuous.plan import SqlColumn
 from logctl.services.sql.model.database import quote_text
 
 MOST_FIELDS: Final = 1000
-MOST_SPELLINGS: Final = 16
-"""Of one field. Each spelling takes a parse of its own."""
 RECORD_COLUMNS: Final = {
     "_partition": "INTEGER",
     "_offset": "BIGINT",
@@ -69,16 +67,6 @@ class TopicFields:
                 if field in with_value:
                     self.doubled.setdefault(field, place)
                 with_value.add(field)
-
-    def respelt(self, document: dict[str, Any]) -> dict[str, Any] | None:
-        """Return an observed document with the nested names of the fields' types; None if it needs no change."""
-        changed = {
-            spelling: shape.respelt(value)
-            for spelling, value in document.items()
-            if isinstance(value, dict | list) and spelling in self.spellings
-            if (shape := self.shapes[self.spellings[spelling]]).has_other_spellings
-        }
-        return document | changed if changed else None
 
     def observe_schema(self, columns: Iterable[SqlColumn], place: tuple[int, int]) -> None:
         """The type of a field on which schemas differ is inferred."""

@@ -20,10 +20,10 @@ from numpy.typing import NDArray
 
 from logctl.services.sql.model.adhoc import field_sql
 from logctl.services.sql.model.adhoc.damaged_json import NOT_AN_OBJECT, repaired, why_unreadable
-from logctl.services.sql.model.adhoc.shapes import is_plain_name, json_text, parse_object, with_long_numbers_quoted
+from logctl.services.sql.model.adhoc.shapes import is_plain_name, parse_object, with_long_numbers_quoted
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, FieldColumn, TopicFields
 from logctl.services.sql.model.arrow import ChunkTable, first_column, query_arrays
-from logctl.services.sql.model.database import quote_name, quote_text
+from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.schemas import FILE_PREFIXES, MaskedSchemas, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.records import read_header_section
@@ -247,9 +247,7 @@ class TopicRows:
             replaced[row] = None
             return
         self.fields.observe(parsed, (int(chunk.partitions[row]), int(chunk.offsets[row])))
-        respelt = self.fields.respelt(parsed)
-        quoted = with_long_numbers_quoted(document if respelt is None else json_text(respelt).encode())
-        if quoted != document:
+        if (quoted := with_long_numbers_quoted(document)) != document:
             replaced[row] = quoted
 
     def _run(self, select: str, chunk: RecordChunk, extra: dict[str, Any]) -> tuple[Any, list[Any]]:
@@ -307,6 +305,10 @@ class TopicRows:
         unseen = [name for name in self.fields.unseen_names() if name not in self.fields.spellings]
         spellings = [name for column in layout.fields for name in column.spellings]
         parsed, extractions = _field_texts([*spellings, *unseen], as_text)
+        for column in layout.fields:
+            extractions |= {
+                name: field_sql.respelt(extractions[name], shapes[column.field]) for name in column.spellings
+            }
         texts = {field: f"t{number}" for number, field in enumerate(extractions)}
         values: list[str] = []
         checks = [f"{texts[name]} IS NULL" for name in unseen]
@@ -409,8 +411,7 @@ def _field_texts(fields: list[str], as_text: set[str]) -> tuple[str, dict[str, s
             types[field] = "VARCHAR" if field in as_text else "JSON"
             texts[field] = f"CAST(struct_extract_at(parsed, {len(types)}) AS VARCHAR)"
             continue
-        pointer = quote_text(json.dumps("/" + field.replace("~", "~0").replace("/", "~1"))) + " ->> '$'"
-        text = f"try(json_extract{'_string' if field in as_text else ''}(json_text, {pointer}))"
+        text = f"try(json_extract{'_string' if field in as_text else ''}(json_text, {field_sql.pointer(field)}))"
         texts[field] = text if field in as_text else f"nullif(CAST({text} AS VARCHAR), 'null')"
     return field_sql.transformed("json_text", types or {"_": "BOOLEAN"}), texts
 
