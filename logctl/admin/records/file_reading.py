@@ -19,6 +19,7 @@ from logctl.admin.records.schemas import (
     UnusableSchema,
     decoded_json,
     decodes,
+    differing_file,
     identified,
     unchecked_id,
 )
@@ -118,10 +119,7 @@ class FileReading:
 
     def _by_writer(self, writer: RegisteredCodec, payload: bytes, avro_json: bool) -> DecodedJson:
         """Decode with a schema that differs from the file, and warn unless a Protobuf file gives the same result."""
-        warning = (
-            f"{self._location} differs from the schema with the id {writer.id}; "
-            f"{self._part}s with that id are decoded with the registry's schema"
-        )
+        warning = differing_file(self._location, writer.id, self._part)
         if self._file.schema_type == "PROTOBUF" and warning not in self._warned:
             with suppress(ValueError):
                 of_writer = decoded_json(avro_json, writer.codec, payload, writer.id)

@@ -276,6 +276,14 @@ def unchecked_id(location: str, reason: str) -> str:
     return f"the schema id was not checked ({reason}), so {location} must be exactly the writer's schema"
 
 
+def differing_file(location: str, schema_id: int, part: str) -> str:
+    """Return the warning for a schema file that is not the schema of a record's id."""
+    return (
+        f"{location} differs from the schema with the id {schema_id}; "
+        f"{part}s with that id are decoded with the registry's schema"
+    )
+
+
 def in_avro_json(codec: Any) -> Codec | None:
     """Return the codec for Avro's own JSON encoding; None for another format."""
     return codec.in_avro_json() if hasattr(codec, "in_avro_json") else None

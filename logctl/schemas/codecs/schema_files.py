@@ -31,6 +31,14 @@ class FileCodecs(NamedTuple):
     def is_schema_of(self, registered: RegisteredCodec) -> bool:
         return self.outline == registered_outline(registered)
 
+    def shares_a_type_with(self, registered: RegisteredCodec) -> bool:
+        """Return whether both schemas define a top-level record or message of the same name."""
+        if registered.schema_type != self.schema_type:
+            return False
+        if self.schema_type == AVRO:
+            return bool(self.schema.root.name == registered.schema.root.name)
+        return not set(self.outline[0]).isdisjoint(registered_outline(registered)[0])
+
     def reads_like(self, other: FileCodecs | None) -> bool:
         return other is not None and (self.outline, self.message) == (other.outline, other.message)
 

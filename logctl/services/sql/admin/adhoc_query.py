@@ -79,7 +79,7 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRela
         except duckdb.Error as error:
             is_unknown = DuckDbFault.UNKNOWN_COLUMN.found_in(error)
             hints = [source.column_list() for source in sources.values()] if is_unknown else _notices(sources)
-            raise adhoc_failure(error, list(dict.fromkeys(hints))) from None
+            raise adhoc_failure(error, list(dict.fromkeys([*hints, *(reads.notices if is_unknown else ())]))) from None
         return SqlAnswer(columns, _batches(database), notices, on_close=resources.pop_all().close)
 
 

@@ -15,6 +15,7 @@ from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.records.masks import has_field_rules
 from logctl.admin.records.record_fields import KEY, VALUE
+from logctl.admin.records.schemas import RecordSchemas
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
@@ -93,6 +94,9 @@ class AdhocReads:
             lambda: self.schemas if self.has_registry else None,
             masks_keys=any(rule.startswith(f"{KEY}:") for rule in masking_rules(session, options)),
         )
+        saved = record_settings(session.target._replace(properties=()), session.connection_settings)
+        self._saved_files = saved.schema_file, saved.key_schema_file
+        """A file in a flag is meant for the topics of this query; a saved file may be meant for others."""
         self._masked = chunk_masker(session, options, lambda: self.schemas, self._files.codecs)
         rules = masking_rules(session, options)
         self._masked_parts = [part for part in self._files.locations if has_field_rules(rules, part)]
@@ -114,10 +118,14 @@ class AdhocReads:
         return registry_schemas(self._session.renewed(), files, has_registry=not files or self.has_registry)
 
     @cached_property
-    def has_registry(self) -> bool:
+    def _registry(self) -> RecordSchemas:
         from logctl.admin.records.record_view import record_view
 
-        return record_view().connect(self._session.renewed()).schemas.has_registry
+        return record_view().connect(self._session.renewed()).schemas
+
+    @property
+    def has_registry(self) -> bool:
+        return self._registry.has_registry
 
     @property
     def has_masks(self) -> bool:
@@ -232,6 +240,7 @@ class AdhocReads:
                     if getattr(parts, f"{part}s"):
                         chunk = self._files.with_ids(chunk, part) if part in parts.file_parts else chunk
                         chunk = self._disambiguated(next(iter(spans))[0], stored, chunk, part, parts, is_sample)
+                        self._compare_file(next(iter(spans))[0], chunk, part, parts)
                 self.notices |= self._files.notices
                 key_ids = None if identify is None else identify(chunk)
                 if self._masked is None:
@@ -239,6 +248,13 @@ class AdhocReads:
                 else:
                     masked, schemas = self._masked.mask(chunk)
                     yield MaskedChunk(masked, None if key_ids is None else self._hidden(key_ids), schemas)
+
+    def _compare_file(self, topic: str, chunk: RecordChunk, part: str, parts: RecordParts) -> None:
+        if (topic, part) in self._sources and self.has_registry:  # a declared stream has no file
+            file = self._files.locations[part]
+            is_given = file not in self._saved_files and (part == VALUE or file != self.value_file)
+            is_meant = is_given or part in parts.file_parts
+            self._files.note_differences(topic, chunk, part, self._registry, is_meant=is_meant)
 
     def _disambiguated(
         self, topic: str, stored: RecordChunk, chunk: RecordChunk, part: str, parts: RecordParts, is_sample: bool
@@ -250,13 +266,14 @@ class AdhocReads:
             return chunk
         if not (ambiguous := self._files.registry_fits(stored, part).ambiguous):
             return chunk
+        file = self._files.locations[part]
+        problem = f"topic {topic}: some {part}s are ambiguous: they fit both {file} and a schema id of the registry"
         if is_masked:
+            self.notices[f"{problem}, so the masking rules for fields hide them whole"] = None
             return with_prefix(chunk, part, _UNDECODABLE, ambiguous)
         if sources == {"file"} and part in parts.file_parts:
             return with_prefix(chunk, part, FILE_PREFIXES[part][0], ambiguous)
         if not is_sample:
-            file = self._files.locations[part]
-            problem = f"topic {topic}: some {part}s are ambiguous: they fit both {file} and a schema id of the registry"
             if self.options.strict:
                 raise OperationFailed(problem, "query a topic of the registry in a context without the schema file")
             self.notices[f"{problem}, and are decoded with the registry's schema"] = None

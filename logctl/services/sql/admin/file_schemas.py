@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.record_settings import RecordSettings
-from logctl.admin.records.schemas import decodes, unchecked_id
+from logctl.admin.records.schemas import RecordSchemas, UnusableSchema, decodes, differing_file, unchecked_id
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.services.sql.model.formats.json_rewriting import is_json
@@ -21,7 +21,12 @@ from logctl.services.sql.model.schemas import FILE_PREFIXES, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.records import read_header_section
 
+if TYPE_CHECKING:
+    from logctl.schemas.codecs.schema_files import FileCodecs
+
 _HEADER_BYTES: Final = 5
+_COMPARED_IDS_MAX: Final = 64
+"""Data without a schema id can spell any number of ids."""
 
 
 class RegistryFits(NamedTuple):
@@ -43,6 +48,8 @@ class FileSchemas:
         self.notices: dict[str, None] = {}
         """An ordered set."""
         self._registry = registry
+        self._files: dict[str, FileCodecs] = {}
+        self._compared_ids: dict[tuple[str, str], set[bytes]] = {}
         if self.locations and settings.overridden:
             from logctl.admin.records.record_view import record_view
 
@@ -50,7 +57,7 @@ class FileSchemas:
         for part, location in self.locations.items():
             from logctl.schemas.codecs.schema_files import codecs_of_file
 
-            file = codecs_of_file(location, settings.proto_path)
+            file = self._files[part] = codecs_of_file(location, settings.proto_path)
             for schema_id, codec in zip(map(int.from_bytes, FILE_PREFIXES[part]), file[1:3], strict=True):
                 self.codecs[schema_id] = RegisteredCodec(schema_id, file.schema_type, codec, schema=file.schema)
 
@@ -89,6 +96,21 @@ class FileSchemas:
             if not is_certain and payloads[row] == forms[-1] and forms[-1].startswith(after_id):
                 self._note_unchecked(part)
         return _with_payloads(chunk, part, payloads)
+
+    def note_differences(
+        self, topic: str, chunk: RecordChunk, part: str, registry: RecordSchemas, *, is_meant: bool
+    ) -> None:
+        """Add a notice for each registry's id in the chunk whose schema differs from the file. Unless the file
+        `is_meant` for the topic, that must be a schema of the same record type."""
+        compared, file = self._compared_ids.setdefault((topic, part), set()), self._files[part]
+        starts = {payload[:_HEADER_BYTES] for payload in getattr(chunk, f"{part}s").to_list() if payload}
+        ids = {start for start in starts if len(start) == _HEADER_BYTES and start.startswith(b"\0\0")} - compared
+        for prefix in sorted(ids)[: _COMPARED_IDS_MAX - len(compared)]:
+            compared.add(prefix)
+            with suppress(UnusableSchema):
+                writer = registry.of_id(int.from_bytes(prefix))
+                if not file.is_schema_of(writer) and (is_meant or file.shares_a_type_with(writer)):
+                    self.notices[f"topic {topic}: {differing_file(self.locations[part], writer.id, part)}"] = None
 
     def _note_unchecked(self, part: str) -> None:
         if self.codecs[int.from_bytes(FILE_PREFIXES[part][1])].schema_type == "AVRO":

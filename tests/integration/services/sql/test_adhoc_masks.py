@@ -74,6 +74,7 @@ def target():
         plain = [b'{"card": "4111", "n": 1}', b'{"card": "4111", "card": "4111", "n": 2}', b'{"card": "4111']
         topics = {"av": avro_values(client), "pb": protobuf_values(client), "plain": plain}
         topics |= {"text": [b"one", b"two"], "with_empty": [b'{"n": 1}', b""], "times": time_values(client)}
+        topics["damaged"] = [plain[0], b"\xef\xbb\xbf" + plain[0], plain[0].replace(b"}", b', "x": "\xe9"}')]
         topics["rarely"] = [ORDERS[0], b"one", b"two"]
         topics["framed"] = [b"\0\0\0\0\x63\0" + order for order in ORDERS]
         topics["bare_avro"] = [b"\0\x084111", b"\2\x084111", b"broken"]
@@ -147,6 +148,10 @@ def test_a_declared_stream_finds_the_schema_id_in_a_header(target, masks, card):
     assert answered(target, "SELECT n, card FROM headed", *masks, declared=lambda name: stream)[0] == [(0, card)]
 
 
+def test_a_damaged_document_is_masked(target):
+    assert "4111" not in str(answered(target, "SELECT card, n, _value FROM damaged", "value:$.card"))
+
+
 def test_a_topic_whose_values_are_all_masked_whole_has_a_notice(target):
     for text in ("SELECT * FROM text", "SELECT _value FROM text"):
         [notice] = answered(target, text, "value:$.card")[1]
@@ -189,7 +194,26 @@ def test_avro_data_that_begins_like_a_schema_id_is_read_by_the_file(target, tmp_
 @pytest.mark.parametrize("topic", ["av", "pb", "headed", "plain", "text", "with_empty"])
 def test_a_file_changes_no_other_topic(target, tmp_path, topic, masks):
     text = f"SELECT * FROM {topic}"
-    assert answered(with_file(target, tmp_path), text, *masks) == answered(target, text, *masks)
+    assert answered(saved(with_file(target, tmp_path), tmp_path), text, *masks) == answered(target, text, *masks)
+
+
+def saved(target, folder):
+    """Return the target with its properties in a file, and not in flags."""
+    (folder / "saved").write_text("\n".join(target.properties))
+    return target._replace(properties=(), command_config=str(folder / "saved"))
+
+
+def test_a_file_that_differs_from_the_schema_of_the_records_is_named(target, tmp_path):
+    local, text = with_file(target, tmp_path), "SELECT max(card_no) FROM pb"
+    rows, [notice], _ = answered(local, text)
+    assert (rows, "order.proto differs from the schema with the id" in notice) == ([("4111",)], True)
+    with pytest.raises(UsageError) as raised:
+        answered(local, "SELECT qty FROM pb")
+    assert notice in raised.value.hint
+    (tmp_path / "order.proto").write_text(PROTOBUF.replace("card_no", "card"))
+    assert answered(saved(local, tmp_path), text)[1] == [notice]
+    (tmp_path / "order.proto").write_text(PROTOBUF)
+    assert answered(local, text)[1] == []
 
 
 @pytest.fixture
@@ -201,13 +225,15 @@ def seven(target, tmp_path):
 
 def test_other_records_tell_whether_the_file_or_the_id_applies(seven):
     assert answered(seven, "SELECT f FROM both_file", strict=True)[:2] == ([(5,), (1,)], [])
-    assert answered(seven, "SELECT pin FROM both_registry", strict=True)[:2] == ([(5,), (None,)], [])
+    rows, notices, _ = answered(seven, "SELECT pin FROM both_registry", strict=True)
+    assert (rows, ["differs from the schema" in notice for notice in notices]) == ([(5,), (None,)], [True, True])
 
 
 @pytest.mark.parametrize("topic", ["both_only", "both_mixed"])
 def test_an_ambiguous_record_has_a_notice(seven, topic):
     text = f"SELECT max(pin) FROM {topic}"
-    rows, [notice], _ = answered(seven, text)
+    rows, notices, _ = answered(seven, text)
+    [notice] = (notice for notice in notices if "are ambiguous" in notice)
     assert (rows, "seven.avsc" in notice) == ([(5,)], True)
     with pytest.raises(OperationFailed, match="ambiguous"):
         answered(seven, text, strict=True)
@@ -216,7 +242,8 @@ def test_an_ambiguous_record_has_a_notice(seven, topic):
 @pytest.mark.parametrize("rule", ["value:$.f", "value:$.pin"])
 @pytest.mark.parametrize("topic", ["both_only", "both_file", "both_registry"])
 def test_an_ambiguous_record_is_masked_whole(seven, topic, rule):
-    [row] = answered(seven, f"SELECT *, _value FROM {topic} WHERE _offset = 0", rule)[0]
+    [row], notices, _ = answered(seven, f"SELECT *, _value FROM {topic} WHERE _offset = 0", rule)
+    assert any("ambiguous: they fit both" in notice for notice in notices)
     assert (row[-1], 5 in row) == ("***", False)
 
 
