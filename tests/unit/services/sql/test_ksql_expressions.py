@@ -15,8 +15,12 @@ import pytest
 from support.fakes.ksql import RELATIONS, plan
 
 from logctl.common.errors import UsageError
+from logctl.services.sql.model.continuous.step_tables import evaluate
 from logctl.services.sql.model.database import open_database, quote_name
 from logctl.services.sql.model.ksql.functions import FUNCTIONS
+from logctl.services.sql.model.ksql.parsing import parse_statement
+from logctl.services.sql.model.ksql.planning import plan_query
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION, FormerRule, QueryRules
 from logctl.services.sql.model.ksql.type_rules import decimal_digits
 
 ROW = (
@@ -40,9 +44,17 @@ VALUES = {
     "-2147483648": -(2**31),
     "amount + NULL": None,
     "id + '-' || customer": "o1-Ann-Marie 42",
-    "id || note": None,
+    "ARRAY[id || note, id + note]": ["o1", "o1null"],
     "NOT amount > 9 AND paid OR false": True,
-    "note = 'a'": None,
+    "ARRAY[note = 'a', note <> 'a', NOT note > 'a', note BETWEEN 'a' AND 'b']": [False, False, True, False],
+    "ARRAY[note IN ('a'), note NOT IN ('a'), id NOT IN ('a', NULL), note LIKE 'a']": [False, True, True, None],
+    "NOT extras['none'] + 1 > 2": None,
+    "ARRAY[SQRT(-1) > weight, weight < SQRT(-1), SQRT(-1) = SQRT(-1)]": [False, False, False],
+    "ARRAY[MAP('a' := 1, 'b' := 2)] = ARRAY[MAP('b' := 2, 'a' := 1)]": True,
+    "amount IN ('7.00', 1) AND paid IN ('Ye') AND '1.50' IN (1.50) AND ARRAY[amount] IN (ARRAY['7'])": True,
+    "STRUCT(a := 1) IN (STRUCT(b := 2), STRUCT(a := '1', b := NULL))": True,
+    "placed > CONCAT('2024', '-06') AND GREATEST(placed, '2025') = '2025-01-01T00:00'": True,
+    "AS_VALUE('a' LIKE CONCAT('a', '!') ESCAPE '!') IS NULL AND 'a!' LIKE 'a!!' ESCAPE '!'": True,
     "note IS NULL AND id IS NOT NULL AND note IS DISTINCT FROM id": True,
     "amount NOT BETWEEN 1 AND 6.5 AND amount IN (1, 7.0) AND id NOT IN ('x')": True,
     "customer LIKE 'A_n%' AND '5%' LIKE '_!%' ESCAPE '!' AND '55' NOT LIKE '_!%' ESCAPE '!'": True,
@@ -58,7 +70,32 @@ VALUES = {
     "ARRAY[extras['x'], extras['X']]": [1, None],
     "ARRAY[STRUCT(a := 1, `b\"` := NULL), STRUCT(`b\"` := 'x', a := 2.5)][2]": {"A": Decimal("2.5"), 'b"': "x"},
     "MAP('a' := 1, id := big)": {"a": 1, "o1": 9007199254740993},
+    "MAP(id := 1, note := 2, 'o1' := 3)": {"o1": 3, "null": 2},
+    "ARRAY[NULL, 1, '2e1']": [None, 1, 20],
+    # A part that fails
+    "COALESCE(PARSE_DATE('31.01.2026', 'yyyy-MM-dd'), PARSE_DATE('31.01.2026', 'dd.MM.yyyy'))": date(2026, 1, 31),
+    "STRUCT(a := amount / 0, b := CAST(id AS INT), c := 1)": {"A": None, "B": None, "C": 1},
+    "CAST(id AS INT) IS NULL AND PARSE_TIME(id, 'HH') IS NULL": True,
+    # Lambda functions
+    "TRANSFORM(tags, id => UCASE(id) || orders.id)": ["Bo1", "Ao1", "o1", "Bo1"],
+    "TRANSFORM(ARRAY[1, 2], x => REDUCE(ARRAY[x, amount], 0, (s, y) => s + x * y))": [8, 18],
+    "TRANSFORM(extras, (k, v) => k + k, (k, v) => v * 1.5)": {"xx": Decimal("1.5")},
+    "ARRAY[FILTER(tags, t => t > 'a'), FILTER(tags, t => t IS NOT NULL AND t LIKE 'a')]": [["b", "b"], ["a"]],
+    "ARRAY[FILTER(extras, (k, v) => v > 1), FILTER(extras, (k, v) => k = 'x')]": [{}, {"x": 1}],
+    "ARRAY[TRANSFORM(ARRAY[1, NULL], x => x + 1), FILTER(ARRAY[1], x => note LIKE 'a')]": [None, None],
+    "ARRAY[REDUCE(extras, big, (s, k, v) => s - v), REDUCE(SPLIT(note, ','), 5, (s, t) => 0)]": [2**53, 5],
+    "REDUCE(tags, note, (s, t) => 'x')": None,
     # Casts
+    "CAST(ARRAY[1e7, -1.5e-4, 1.25e22, 1e-3, 0e0, LN(0), NULL] AS STRING)": (
+        "[1.0E7, -1.5E-4, 1.25E22, 0.001, 0.0, -Infinity, null]"
+    ),
+    "CAST(STRUCT(a := extras, b := note, c := CAST(-0.5 AS DECIMAL(1, 1))) AS STRING)": "Struct{A={x=1},C=-0.5}",
+    "CAST(CAST(placed AS TIME) AS STRING) + CAST(CAST('10:00:00' AS TIME) AS STRING)": "10:30:0510:00",
+    "ARRAY[CAST(' Ye' AS BOOLEAN), CAST('1' AS BOOLEAN), CAST(note AS BOOLEAN)]": [True, False, None],
+    "ARRAY[CAST('NaN' AS DOUBLE), CAST('1_0' AS DOUBLE), CAST(' 1e1 ' AS DOUBLE)]": [None, None, 10],
+    "ARRAY[CAST(1.005e0 AS DECIMAL(5, 2)), CAST(weight AS DECIMAL(1, 0))]": [Decimal("1.01"), 3],
+    "ARRAY[CAST('2024-07' AS DATE), CAST('2024-07-01T02+02:00' AS TIMESTAMP)]": [datetime(2024, 7, 1)] * 2,
+    "CAST('YQ' AS BYTES) || CAST('Yg==' AS BYTES)": b"ab",
     "ARRAY[CAST(2.9 AS INT), CAST(-2.9e0 AS INT), CAST('-12' AS INT)]": [2, -2, -12],
     "CAST(weight / 4 AS DECIMAL(3, 2))": Decimal("0.63"),
     "CAST(price AS STRING) + CAST(paid AS STRING) + CAST(placed AS STRING)": "12.50true2024-07-01T10:30:05.123",
@@ -71,7 +108,11 @@ VALUES = {
     "ARRAY[ABS(-amount), SIGN(-weight), CEIL(amount), TRUNC(amount), ROUND(125, -1)]": [7, -1, 7, 7, 130],
     "ARRAY[CEIL(9.1), FLOOR(-9.1), ROUND(9.5), ROUND(9.96, 1), TRUNC(9.96, 1)]": [10, -10, 10, 10, Decimal("9.9")],
     "ARRAY[ROUND(weight), ROUND(-weight), TRUNC(-weight), FLOOR(big)]": [3, -2, -2, 9007199254740993],
-    "ROUND(weight / 3, 2)": 0.83,
+    "ARRAY[ROUND(weight / 3, 2), ROUND(1.005e0, 2), ROUND(-1.25e0, 1), ROUND(15e0, -1)]": [0.83, 1.01, -1.2, 20],
+    "ARRAY[ROUND(1e300, 20), ROUND(0e0, 1), TRUNC(0.29e0, 2), ROUND(weight, NULL)]": [1e300, 0, 0.29, None],
+    "ARRAY[ROUND(-price), ROUND(price, amount - 8), TRUNC(-price, 0), ROUND(price, 5)]": [-12, 10, -12, 12.5],
+    "CAST(ARRAY[LOG(1, 2), LOG(0, 2), LOG(-1, NULL), GEO_DISTANCE(91, 0, 0, 0)] AS STRING)": "[NaN, NaN, null, null]",
+    "GEO_DISTANCE(0, 0, 0, 90, note) = GEO_DISTANCE(0, 0, 0, 90, LCASE('KM'))": True,
     "ARRAY[SQRT(9), CBRT(8), POWER(2, 3), EXP(0), LN(1), LOG(1), LOG(2, 4)]": [3, 2, 8, 1, 0, 0, 2],
     "ARRAY[SIN(0), COS(0), TAN(0), ASIN(0), ACOS(1), ATAN(0), SINH(0), COSH(0), TANH(0)]": [0, 1, 0, 0, 0, 0, 0, 1, 0],
     "ARRAY[DEGREES(PI()), RADIANS(180), ATAN2(1, 0), COT(1)]": pytest.approx([180, math.pi, math.pi / 2, 0.6420926]),
@@ -86,7 +127,42 @@ VALUES = {
     "ARRAY[SUBSTRING('stream', 2, 3), SUBSTRING('stream', -2), SUBSTRING('ab', -9, 1)]": ["tre", "am", "a"],
     "ARRAY[SUBSTRING('ab', 1, -1), SUBSTRING('ab', NULL), SUBSTRING('ab', 1, NULL)]": ["", None, None],
     "ARRAY[LPAD(id, 5, 'xy'), RPAD(id, 1, 'x'), LPAD(id, -1, 'x'), RPAD(id, 5, '')]": ["xyxo1", "o", None, None],
-    "REPLACE('a.b.c', '.', '')": "abc",
+    "ARRAY[REPLACE('a.b', '.', ''), REPLACE('ab', '', '-'), REPLACE(id, note, '')]": ["ab", "-a-b-", None],
+    r"ARRAY[UCASE('ß'), INITCAP(' a'), CHR('\u00e4'), CHR('a'), CHR(-1)]": ["SS", "A", "ä", None, None],
+    "ARRAY[INSTR('aaab', 'aa', 1, 2), INSTR('abab', 'ab', -1), INSTR('abab', 'ab', -2), INSTR(id, 'o', 2)]": [
+        2,
+        3,
+        1,
+        0,
+    ],
+    "ARRAY[ELT(2, id, 'b'), ELT(-1, id), ELT(1), LPAD(id, 2000000000, 'x')]": ["b", None, None, None],
+    "ARRAY[FIELD('b', id, 'b'), FIELD(note, note), FIELD(id)]": [2, 0, 0],
+    "ARRAY[SPLIT_TO_MAP('a=1,,b,a=2=3,c=', ',', '='), SPLIT_TO_MAP(id, '=', '=')]": [{"a": "2", "c": ""}, None],
+    "ARRAY[REGEXP_SPLIT_TO_ARRAY(id, note), REGEXP_SPLIT_TO_ARRAY('axx', 'x*'), SPLIT('', '')]": [None, ["a"], [""]],
+    "ARRAY[REGEXP_EXTRACT_ALL('z', id, 1), REGEXP_EXTRACT_ALL('(o)', id, amount - 6)]": [None, ["o"]],
+    r"REGEXP_REPLACE(id, '(\d)', CONCAT('<$1', '\$\\>'))": "o<1$\\>",
+    # Bytes
+    "ARRAY[FROM_BYTES(TO_BYTES('61FFc3a4', 'hex'), 'utf8'), FROM_BYTES(TO_BYTES('ä', 'utf8'), UCASE('ascii'))]": [
+        "a\ufffdä",
+        "\ufffd\ufffd",
+    ],
+    "ARRAY[TO_BYTES('ä', 'ascii'), TO_BYTES('abc', 'hex'), TO_BYTES(id, note), TO_BYTES(id, id)]": [b"?", *[None] * 3],
+    "ARRAY[ENCODE('0x16a', 'hex', 'base64'), ENCODE('X''6a''', 'hex', 'utf8'), ENCODE('ag', 'base64', 'hex')]": [
+        "AWo=",
+        "j",
+        "6a",
+    ],
+    "TRANSFORM(ARRAY[TO_BYTES(id, 'utf8')], b => ARRAY[LPAD(b, 3, b), RPAD(b, 1, b), SUBSTRING(b, -1, 5)])": [
+        [b"oo1", b"o", b"1"]
+    ],
+    "TRANSFORM(ARRAY[TO_BYTES(id, 'utf8')], b => CONCAT_WS(b, CONCAT(b, NULL), NULL, b))": [b"o1o1o1"],
+    "SPLIT(TO_BYTES('0110110F', 'hex'), TO_BYTES('11', 'hex'))": [b"\x01\x10", b"\x0f"],
+    "ARRAY[INT_FROM_BYTES(TO_BYTES('FEFFFFFF', 'hex'), 'little_endian'), INT_FROM_BYTES(TO_BYTES(id, 'utf8'))]": [
+        -2,
+        None,
+    ],
+    "DOUBLE_FROM_BYTES(TO_BYTES('3FF8000000000000', 'hex')) + BIGINT_FROM_BYTES(CAST('AAAAAAAAAAI' AS BYTES))": 3.5,
+    "UUID(TO_BYTES(MD5(''), 'hex'))": "d41d8cd9-8f00-b204-e980-0998ecf8427e",
     "ARRAY[SPLIT('a..b', '.'), SPLIT('ab', ''), SPLIT('a', note)]": [["a", "", "b"], ["a", "b"], None],
     r"ARRAY[REGEXP_EXTRACT('(\w+)-(\w+)', customer, 2), REGEXP_EXTRACT('z', id)]": ["Marie", None],
     r"ARRAY[REGEXP_EXTRACT_ALL('[A-Z]', customer), REGEXP_SPLIT_TO_ARRAY('a1b', '\d')]": [["A", "M"], ["a", "b"]],
@@ -103,6 +179,28 @@ VALUES = {
     "ARRAY[JSON_ARRAY_LENGTH('[1, [2, 3]]'), JSON_ARRAY_LENGTH('{}')]": [2, None],
     """JSON_KEYS('{"a": 1, "b": 2}')""": ["a", "b"],
     "TO_JSON_STRING(address) + TO_JSON_STRING(note)": '{"CITY":"Oslo","ZIP":150}null',
+    """TRANSFORM(ARRAY['$.a', '$.a[1]', '$["b/"]', '$.a[-1]', 'a'], p =>
+        EXTRACTJSONFIELD('{"a": ["1.0", 1.50], "b/": null}} rest', p))""": ['["1.0",1.50]', "1.50", "null", None, None],
+    "ARRAY[IS_JSON_STRING('[1,]'), IS_JSON_STRING('NaN'), IS_JSON_STRING(''), IS_JSON_STRING(' 1 2')]": [
+        *[False] * 3,
+        True,
+    ],
+    """ARRAY[JSON_ITEMS('[1.50, "a", null]'), JSON_ITEMS('{}')]""": [["1.50", '"a"', "null"], None],
+    """JSON_RECORDS('{"a": "x", "b": {"c": 1.0}, "d": null}')""": {"a": "x", "b": '{"c":1.0}', "d": "null"},
+    """ARRAY[JSON_CONCAT('{"a": 1, "b": 2}', '{"a": 1.0}'), JSON_CONCAT('[1]', '{}', 'null'),
+        JSON_CONCAT('1', note)]""": [
+        '{"a":1.0,"b":2}',
+        "[1,{},null]",
+        None,
+    ],
+    """ARRAY[JSON_ARRAY_CONTAINS('[7]', amount), JSON_ARRAY_CONTAINS('["7", 7.0]', 7),
+        JSON_ARRAY_CONTAINS('[null]', NULL), JSON_ARRAY_CONTAINS('[2.50]', weight),
+        JSON_ARRAY_CONTAINS('x', 'x')]""": [True, False, True, True, False],
+    "TO_JSON_STRING(STRUCT(t := placed, b := TO_BYTES('FF', 'hex'), m := MAP('y' := price, 'x' := NULL), d := 1e7))": (
+        '{"B":"/w==","D":1.0E7,"M":{"x":null,"y":12.50},"T":"2024-07-01T10:30:05.123"}'
+    ),
+    "ARRAY[URL_EXTRACT_HOST('http://a/b c'), URL_EXTRACT_PATH('mailto:a@b'), URL_DECODE_PARAM('%2')]": [None] * 3,
+    "ARRAY[URL_EXTRACT_QUERY('/?'), URL_EXTRACT_PARAMETER('/?a&b=1', 'a'), URL_ENCODE_PARAM('*~')]": ["", "", "*%7E"],
     "URL_EXTRACT_PROTOCOL('https://a/') + URL_EXTRACT_HOST('https://u@shop.example:81/x')": "httpsshop.example",
     "ARRAY[URL_EXTRACT_PORT('http://a:81/'), URL_EXTRACT_PORT('http://a/')]": [81, None],
     "URL_EXTRACT_PATH('http://a/b%20c?q') + URL_EXTRACT_QUERY('/b?q=1#f') + URL_EXTRACT_FRAGMENT('/b#f')": "/b cq=1f",
@@ -111,7 +209,16 @@ VALUES = {
     # Arrays and maps
     "ARRAY[ARRAY_CONTAINS(tags, 'a'), ARRAY_CONTAINS(tags, 'z'), ARRAY_LENGTH(tags) = 4]": [True, False, True],
     "ARRAY[ARRAY_DISTINCT(tags), ARRAY_REMOVE(tags, 'b')]": [["b", "a", None], ["a", None]],
-    "SLICE(tags, 1, 2)": ["b", "a"],
+    "ARRAY[SLICE(tags, NULL, 2), SLICE(tags, 4, NULL), SLICE(tags, 2, 1)]": [["b", "a"], ["b"], []],
+    "ARRAY[SLICE(tags, 0, 2), SLICE(tags, 1, 5), SLICE(tags, 1, -1), ARRAY_SORT(tags, id)]": [None] * 4,
+    "ARRAY[ARRAY_CONTAINS(tags, NULL), ARRAY_CONTAINS(SPLIT(note, ','), 'a')]": [True, False],
+    "ARRAY[ARRAY_UNION(tags, ARRAY['c']), ARRAY_UNION(tags, NULL)]": [["b", "a", None, "c"], None],
+    "ARRAY[ARRAY_EXCEPT(tags, ARRAY['a']), ARRAY_INTERSECT(tags, ARRAY[note, 'b'])]": [["b", None], ["b", None]],
+    "ARRAY[ARRAY_JOIN(ARRAY[1e7, 1e0], note), ARRAY_JOIN(SLICE(tags, 1, 0), id)]": ["1.0E71.0", ""],
+    "ARRAY[GENERATE_SERIES(2, 0), GENERATE_SERIES(1, amount, 4), GENERATE_SERIES(1, 1)]": [[2, 1, 0], [1, 5], [1]],
+    "ARRAY[GENERATE_SERIES(1, 2, -1), GENERATE_SERIES(1, 2, 0), GENERATE_SERIES(1, big)]": [None] * 3,
+    "ARRAY[MAP_UNION(extras, MAP('x' := 2, 'y' := 3)), MAP_UNION(NULL, extras)]": [{"x": 2, "y": 3}, {"x": 1}],
+    "ENTRIES(AS_MAP(ARRAY['b', 'a'], ARRAY[1]), true)": [{"K": "a", "V": None}, {"K": "b", "V": 1}],
     "ARRAY[ARRAY_SORT(tags), ARRAY_SORT(tags, 'desc')]": [["a", "b", "b", None], ["b", "b", "a", None]],
     "ARRAY_MIN(tags) + ARRAY_MAX(tags) + ARRAY_JOIN(tags) + ARRAY_JOIN(ARRAY[1, 2], '|')": "abb,a,null,b1|2",
     "ARRAY_CONCAT(MAP_VALUES(extras), ARRAY[big])": [1, 9007199254740993],
@@ -123,7 +230,7 @@ VALUES = {
     "TIMESTAMPTOSTRING(ROWTIME, 'yyyy-MM-dd''T''HH:mm:ss.SSS ''at 5%''')": "2024-07-01T10:30:05.123 at 5%",
     "TIMESTAMPTOSTRING(ROWTIME, 'HH:mm Z', 'Europe/Berlin')": "12:30 +0200",
     "TIMESTAMPTOSTRING(0, 'HH:mmXXX X', 'America/New_York')": "19:00-05:00 -05",
-    "FORMAT_TIMESTAMP(placed, 'EEE, d MMM yy h:mm a XXX z')": "Mon, 1 Jul 24 10:30 AM Z UTC",
+    "FORMAT_TIMESTAMP(placed, 'EEE, d MMM yy h:mm a XXX z')": "Mon, 1 Jul 24 10:30 AM Z GMT",
     "FORMAT_TIMESTAMP(placed, 'HH:mm X', 'GMT+5:30')": "16:00 +0530",
     "FORMAT_TIMESTAMP(NULL, 'Z')": None,
     "FORMAT_DATE(FROM_DAYS(1), 'dd.MM.') + DATETOSTRING(365, 'yyyy')": "02.01.1971",
@@ -134,9 +241,20 @@ VALUES = {
     "PARSE_DATE('2024-07', 'yyyy-MM')": date(2024, 7, 1),
     "PARSE_TIME('10:30 PM', 'hh:mm a')": time(22, 30),
     "STRINGTODATE('1970-01-03', 'yyyy-MM-dd')": 2,
+    "ARRAY[PARSE_DATE('03/02/85', 'dd/MM/yy'), PARSE_DATE('2085-1-34 more', 'yyyy-MM-dd')]": [date(2085, 2, 3)] * 2,
+    "ARRAY[PARSE_DATE('2026', 'yyyyMMdd'), PARSE_DATE('2026 01', 'yyyy HH')]": [None, None],
+    "ARRAY[STRINGTODATE('1970-02-31', 'yyyy-MM-dd'), STRINGTODATE('1970-2-1', 'yyyy-MM-dd')]": [58, None],
+    "ARRAY[PARSE_TIME('10:30', 'hh:mm'), PARSE_TIME('1 10', 'd HH'), PARSE_TIME('25', 'HH')]": [None] * 3,
+    "TRANSFORM(ARRAY['2026-10-25 02:30', '2026-03-29 02:30'], t => PARSE_TIMESTAMP(t, 'yyyy-MM-dd HH:mm', 'CET'))": [
+        datetime(2026, 10, 25, 0, 30),
+        datetime(2026, 3, 29, 1, 30),
+    ],
+    "PARSE_TIMESTAMP('2024-07-01T03:30:05.123 pdt', 'yyyy-MM-dd''T''HH:mm[:ss.SSS] z')": PLACED,
+    "FORMAT_TIMESTAMP(placed, 'YYYY DDD kk S zzz', 'Europe/Berlin')": "2024 183 12 1 CEST",
+    "DATESUB(HOURS, 1, FROM_DAYS(5))": date(1970, 1, 5),
     "CONVERT_TZ(placed, 'Europe/Berlin', '-01:00')": PLACED.replace(hour=7),
     "TIMESTAMPSUB(MINUTE, 30, TIMESTAMPADD(DAYS, amount, placed))": PLACED.replace(day=8, minute=0),
-    "DATESUB(HOURS, 47, DATEADD(DAYS, 3, FROM_DAYS(0)))": date(1970, 1, 3),
+    "DATESUB(HOURS, 47, DATEADD(DAYS, 3, FROM_DAYS(0)))": date(1970, 1, 2),
     "TIMESUB(SECONDS, 1, TIMEADD(HOURS, 14, CAST('10:30:00' AS TIME)))": time(0, 29, 59),
 }
 
@@ -180,6 +298,63 @@ def test_an_expression_without_an_exact_result_fails_for_the_row(database, text)
     with pytest.raises(duckdb.Error):
         computed(database, text)
     assert database.execute(f"SELECT TRY({compiled(text).sql}) FROM l").fetchone() == (None,)
+
+
+@pytest.mark.parametrize(
+    ("text", "value", "has_failed"),
+    [
+        ("COALESCE(CAST(id AS INT), 5)", 5, True),
+        ("COALESCE(CAST(note AS INT), 5)", 5, False),
+        ("CASE WHEN paid THEN 1 ELSE CAST(id AS INT) END", 1, False),
+        ("LEN('try(/*isolated*/') + LEN(id)", 18, False),
+        ("CAST(id AS INT)", None, True),
+    ],
+)
+def test_a_row_counts_as_failed_if_a_part_of_an_expression_fails(database, text, value, has_failed):
+    query = evaluate("l", {"x": compiled(text)}, [])
+    assert database.execute(f"SELECT x, _has_failed FROM ({query})").fetchall() == [(value, has_failed)]
+
+
+def test_a_filter_finds_the_rows_for_which_a_call_fails(database):
+    where = plan("SELECT * FROM orders WHERE PARSE_DATE(id, 'yyyy') IS NULL EMIT CHANGES").where
+    assert database.execute(evaluate("l", {}, [], where)).fetchall() == [(True, True)]
+
+
+@pytest.mark.parametrize(
+    "pattern",
+    ["yyyyMMddHHmmss", "EEE, d MMM yy hh:mm:ss a", "y-DDD'T''x'kk.mm[.ss]XXX", "EEEE MMMM dd uuuu (K:m:s a) xx"],
+)
+def test_a_pattern_in_a_column_means_the_same_as_a_literal(database, pattern):
+    literal = "'" + pattern.replace("'", "''") + "'"
+    texts = [
+        computed(database, f"FORMAT_TIMESTAMP(placed, {each}, '+02:00')") for each in (literal, f"TRIM({literal})")
+    ]
+    assert texts[0] == texts[1]
+    text = texts[0].replace("'", "''")
+    times = (
+        f"ARRAY[PARSE_TIMESTAMP('{text}', {literal}, '+02:00'), PARSE_TIMESTAMP('{text}', TRIM({literal}), '+02:00')]"
+    )
+    assert computed(database, times) == [PLACED.replace(microsecond=0)] * 2
+
+
+@pytest.mark.parametrize(
+    ("text", "rule", "value", "type_"),
+    [
+        ("NOT note = 'a'", FormerRule.NULL_COMPARISONS, None, "BOOLEAN"),
+        ("CASE WHEN note = 'a' OR weight > 0.5 THEN 1 END", None, 1, "INTEGER"),
+        ("id || note", FormerRule.NULL_CONCATENATION, None, "VARCHAR"),
+        ("CAST(1e10 AS STRING)", FormerRule.DOUBLE_TEXT, "10000000000.0", "VARCHAR"),
+        ("EXTRACTJSONFIELD('[null]', '$[0]')", FormerRule.JSON_NULL, None, "VARCHAR"),
+        ("ROUND(amount)", FormerRule.ROUNDED_INT, 7, "INTEGER"),
+        ("0.5", FormerRule.FRACTION_PRECISION, 0.5, "DECIMAL(1,1)"),
+    ],
+)
+def test_a_query_of_the_first_version_keeps_its_meaning(database, text, rule, value, type_):
+    rules = QueryRules(FIRST_VERSION)
+    output = plan_query(parse_statement(f"SELECT {text} AS x FROM orders EMIT CHANGES"), RELATIONS, rules).outputs[0]
+    assert (database.execute(f"SELECT {output.sql} FROM l").fetchone(), output.type) == ((value,), type_)
+    assert rules.kept == {rule} - {None}
+    assert (output[:2] == compiled(text)[:2]) == (rule is None)
 
 
 def test_random_decimal_arithmetic_equals_that_of_fractions(database):
@@ -227,13 +402,18 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
         ("RANDOM()", "not deterministic"),
         ("UNIX_TIMESTAMP()", "not deterministic"),
         ("EXPLODE(tags)", "table function EXPLODE"),
-        ("TRANSFORM(tags, t => t)", "TRANSFORM is not"),
+        ("TRANSFORM(extras, t => t)", "(k, v) => key"),
+        ("FILTER(tags, t => t)", "FILTER needs a BOOLEAN"),
+        ("REDUCE(tags, 0, (s, t) => t)", "REDUCE starts with a value of type INTEGER"),
+        ("UCASE(t => t)", "lambda function (=>) in this place"),
+        ("amount IN ('seven')", "'seven' is not a value of type INTEGER"),
+        ("TO_BYTES(id, 'utf16')", "encoding 'utf16'"),
         ("read_text('x')", "function READ_TEXT is not"),
         ("UPPER(id)", "Did you mean the function UCASE?"),
         ("UCASE(amount)", "UCASE does not take the argument types (INTEGER). Write UCASE(STRING)."),
         ("UCASE(*)", "(*) in this place"),
         ("ARRAY_CONTAINS(tags, 1)", "types STRING and INTEGER"),
-        ("TIMESTAMPTOSTRING(ROWTIME, note)", "in single quotes"),
+        ("TIMESTAMPTOSTRING(ROWTIME, 'HH', note)", "in single quotes"),
         ("TIMESTAMPTOSTRING(ROWTIME, 'ww')", "unsupported part ww"),
         ("TIMESTAMPTOSTRING(ROWTIME, 'HH', 'Mars/Base')", "'Mars/Base' is unknown"),
         ("REGEXP_EXTRACT('a(?=b)', id)", "regular expression is not valid"),
@@ -242,7 +422,7 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
         ("(" * 1000 + "1" + ")" * 1000, "nests more than"),
         ("NOT " * 1000 + "paid", "nests more than"),
         ("1" + " + 1" * 1100, "chains more than"),
-        ("SUBSTRING(id, LEN(" * 14 + "id" + "))" * 14, "too large"),
+        ("ARRAY[" + "PARSE_TIMESTAMP(id, note), " * 300 + "placed]", "too large"),
     ],
     ids=lambda text: text[:40],
 )
@@ -269,6 +449,7 @@ def test_duckdb_binds_each_call_with_random_arguments_that_the_planner_accepts(d
 def test_expressions_at_the_limits_of_nesting_and_length_are_computed(database):
     assert computed(database, "ABS(" * 31 + "amount" + " + 1" * 110 + ")" * 31) == 117
     assert computed(database, "amount" + " + 1" * 148) == 155
+    assert computed(database, "SUBSTRING(id, LEN(" * 14 + "id" + "))" * 14) == "o1"
 
 
 def test_the_tree_has_resolved_names_and_a_type_on_each_value():

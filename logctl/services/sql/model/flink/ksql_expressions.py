@@ -19,6 +19,7 @@ _SAME_NAMES: Final = (
     "ABS", "SIGN", "CEIL", "FLOOR", "POWER", "SQRT", "EXP", "LN", "SIN", "COS", "TAN", "ASIN", "ACOS", "ATAN", "ATAN2",
     "DEGREES", "RADIANS", "COALESCE", "NULLIF", "CONCAT_WS",
 )  # fmt: skip
+_WITH_PATTERNS: Final = ("EXTRACTJSONFIELD", "TIMESTAMPTOSTRING", "FORMAT_TIMESTAMP")
 _START: Final = "CASE WHEN {1} < 0 THEN GREATEST(CHAR_LENGTH({0}) + {1} + 1, 1) WHEN {1} >= 0 THEN GREATEST({1}, 1) END"
 _TEMPLATES: Final[dict[tuple[str, int | None], str]] = {
     **{(name, None): name + "({all})" for name in _SAME_NAMES},
@@ -31,12 +32,12 @@ _TEMPLATES: Final[dict[tuple[str, int | None], str]] = {
     ("LEN", 1): "CHAR_LENGTH({0})",
     ("SUBSTRING", 2): f"SUBSTRING({{0}} FROM {_START})",
     ("SUBSTRING", 3): f"SUBSTRING({{0}} FROM {_START} FOR GREATEST({{2}}, 0))",
-    ("REPLACE", 3): "CASE WHEN {1} = '' AND {2} IS NOT NULL THEN {0} ELSE REPLACE({all}) END",
+    ("REPLACE", 3): "REPLACE({all})",
     ("INSTR", 2): "COALESCE(POSITION({1} IN {0}), 0)",
     ("SPLIT", 2): "SPLIT({all})",
     ("EXTRACTJSONFIELD", 2): "COALESCE(JSON_VALUE({0}, {literal}), JSON_QUERY({0}, {literal}))",
     ("ARRAY_LENGTH", 1): "CARDINALITY({0})",
-    ("ARRAY_CONTAINS", 2): "COALESCE({1} IS NOT NULL AND ARRAY_CONTAINS({all}), FALSE)",
+    ("ARRAY_CONTAINS", 2): "COALESCE(ARRAY_CONTAINS({all}), FALSE)",
     ("ARRAY_MAX", 1): "ARRAY_MAX({0})",
     ("ARRAY_MIN", 1): "ARRAY_MIN({0})",
     ("FROM_UNIXTIME", 1): timestamp_of("{0}"),
@@ -53,9 +54,18 @@ def _type(node: exp.Expr) -> str:
 
 
 class KsqlTranslator(FlinkTranslator):
+    def sql(self, node: exp.Expr) -> str:
+        text = super().sql(node)
+        return f"COALESCE({text}, FALSE)" if node.meta.get("null_is_false") else text
+
     def _operation(self, node: exp.Expr) -> str:
+        if _type(node) == "BLOB":
+            raise unsupported("|| of BYTES")
         if _type(node) == "VARCHAR":
-            return f"({self._as(node.this, 'VARCHAR')} || {self._as(node.expression, 'VARCHAR')})"
+            texts = [self._as(side, "VARCHAR") for side in (node.this, node.expression)]
+            if "null_text" in node.meta:
+                texts = [f"COALESCE({text}, {flink_text(node.meta['null_text'])})" for text in texts]
+            return f"({' || '.join(texts)})"
         if not type_rules.is_number(_type(node)):
             return super()._operation(node)
         operator = {"add": "+", "sub": "-", "mul": "*", "div": "/", "mod": "%"}[node.key]
@@ -78,12 +88,14 @@ class KsqlTranslator(FlinkTranslator):
         source, target, value = _type(node.this), _type(node), self.sql(node.this)
         if source == target:
             return value
-        if type_rules.is_nested(source):
+        if type_rules.is_nested(source) or target == "BLOB":
             raise unsupported(f"CAST from {family(source)} to {ksql_type_name(target)}")
         if (source, target) == ("TIMESTAMP", "VARCHAR"):
             return f"REPLACE({cast(value, target)}, ' ', 'T')"
         if (source, target) == ("TIMESTAMP", "DATE"):  # Flink rounds towards 1970
             value = f"FLOOR({value} TO DAY)"
+        if (source, target) == ("VARCHAR", "BOOLEAN"):
+            return f"(LOWER(TRIM({value})) IN ('t', 'tr', 'tru', 'true', 'y', 'ye', 'yes'))"
         if source == "VARCHAR":
             if target in type_rules.INTEGER_TYPES:  # Flink would cut off a fraction
                 value = f"CASE WHEN POSITION('.' IN {value}) = 0 THEN {value} END"
@@ -115,8 +127,10 @@ class KsqlTranslator(FlinkTranslator):
         name, nodes = node.name, node.expressions
         if name not in TRANSLATED_FUNCTIONS:
             raise unsupported(f"the function {name}")
-        if name == "LEN" and _type(nodes[0]) == "BLOB":
-            raise unsupported("LEN of BYTES")
+        if name in ("LEN", "CONCAT", "CONCAT_WS", "SUBSTRING", "SPLIT") and "BLOB" in map(_type, nodes):
+            raise unsupported(f"{name} of BYTES")
+        if name in _WITH_PATTERNS and not nodes[1].unnest().is_string:
+            raise unsupported(f"{name} with a pattern or path that is not a literal")
         values = [self._as(one, _type(node)) if _type(one) == NULL_TYPE else self.sql(one) for one in nodes]
         return cast(self._call(node, values), _type(node))
 

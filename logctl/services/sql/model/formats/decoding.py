@@ -27,7 +27,7 @@ from logctl.services.sql.model.formats.rules import (
     check_formats,
     record_parts,
 )
-from logctl.services.sql.model.formats.time_patterns import strptime_pattern
+from logctl.services.sql.model.formats.time_patterns import constant_pattern, parsed_time
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
@@ -314,9 +314,7 @@ class RowDecoder:
 def _parsed_time(text: str, java_pattern: str | None) -> str:
     if java_pattern is None:
         return f"TRY_CAST({text} AS TIMESTAMPTZ)"
-    pattern = strptime_pattern(java_pattern)
-    patterns = dict.fromkeys((pattern, pattern.replace("%z", "Z")))  # DuckDB's offsets do not include Z
-    return f"try_strptime({text}, [{', '.join(map(quote_text, patterns))}])"
+    return f"try({parsed_time(text, constant_pattern(java_pattern))})"
 
 
 def _kafka_value(payload: str, kind: str) -> str:

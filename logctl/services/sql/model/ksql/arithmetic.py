@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
+from sqlglot import exp
+
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.ksql.casts import refusal_at, unified, widened
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.type_rules import (
     MAX_PRECISION,
     NULL_TYPE,
@@ -21,8 +24,6 @@ _MIN_QUOTIENT_SCALE: Final = 6
 
 def arithmetic(operator: str, left: SqlExpression, right: SqlExpression) -> SqlExpression:
     types = {left.type, right.type} - {NULL_TYPE}
-    if operator == "+" and types == {"VARCHAR"}:
-        return concatenation(left, right)
     if not types or not all(map(is_number, types)):
         names = f"{ksql_type_name(left.type)} and {ksql_type_name(right.type)}"
         hint = f"Use CAST to convert the operands of {operator} to types that the operator accepts."
@@ -36,12 +37,30 @@ def arithmetic(operator: str, left: SqlExpression, right: SqlExpression) -> SqlE
     return SqlExpression(f"({first.sql} {operator} {second.sql})", first.type)
 
 
-def concatenation(left: SqlExpression, right: SqlExpression) -> SqlExpression:
+def concatenation(node: exp.Binary, left: SqlExpression, right: SqlExpression, rules: QueryRules) -> SqlExpression:
+    """`||` skips a null, and `+` writes it as 'null'. The node's `meta["null_text"]` records that text."""
+    if left.type == right.type == "BLOB":
+        return SqlExpression(f"unhex(concat(hex({left.sql}), hex({right.sql})))", "BLOB")
     for operand in (left, right):
         if operand.type not in ("VARCHAR", NULL_TYPE):
             message = f"The operator || needs STRING operands, not {ksql_type_name(operand.type)}."
             raise refusal_at(operand, message, "Convert each operand of || with CAST(value AS STRING).")
-    return SqlExpression(f"CAST({left.sql} || {right.sql} AS VARCHAR)", "VARCHAR")
+    if rules.keeps(FormerRule.NULL_CONCATENATION):
+        return SqlExpression(f"CAST({left.sql} || {right.sql} AS VARCHAR)", "VARCHAR")
+    node.meta["null_text"] = null_text = "null" if isinstance(node, exp.Add) else ""
+    texts = (f"coalesce({side.sql}, 'null')" if null_text else side.sql for side in (left, right))
+    return SqlExpression(f"concat({', '.join(texts)})", "VARCHAR")
+
+
+def unscaled(value: SqlExpression) -> str:
+    """Return the digits of a decimal or an integer as a HUGEINT."""
+    return f"CAST(replace(CAST({value.sql} AS VARCHAR), '.', '') AS HUGEINT)"
+
+
+def scaled(digits: str, scale: int) -> str:
+    """Return the decimal whose digits are a HUGEINT."""
+    unit = f" * CAST('0.{'1':0>{scale}}' AS {decimal_type(MAX_PRECISION, scale)})" if scale else ""
+    return f"CAST({digits} AS DECIMAL(38,0)){unit}"
 
 
 def _decimal_arithmetic(operator: str, left: SqlExpression, right: SqlExpression) -> SqlExpression:
@@ -69,10 +88,9 @@ def _decimal_quotient(left: SqlExpression, right: SqlExpression) -> SqlExpressio
     whole = left_precision - left_scale + right_scale
     scale = max(_MIN_QUOTIENT_SCALE, min(left_scale + right_precision + 1, MAX_PRECISION - 1 - whole))
     type_ = decimal_type(whole + scale, scale)
-    dividend, divisor = (f"CAST(replace(CAST({side.sql} AS VARCHAR), '.', '') AS HUGEINT)" for side in (left, right))
+    dividend, divisor = unscaled(left), unscaled(right)
     shift = scale + 1 + right_scale - left_scale
     if abs(shift) > MAX_PRECISION:
         raise refusal_at(right, "The divisor has too many decimal places.", "CAST the divisor to DOUBLE.")
     digits = f"{dividend} {'*' if shift >= 0 else '//'} CAST('{10 ** abs(shift)}' AS HUGEINT) // {divisor}"
-    unit = f"CAST('0.{'0' * scale}1' AS {decimal_type(MAX_PRECISION, scale + 1)})"
-    return SqlExpression(f"CAST(CAST({digits} AS DECIMAL(38,0)) * {unit} AS {type_})", type_)
+    return SqlExpression(f"CAST({scaled(digits, scale + 1)} AS {type_})", type_)

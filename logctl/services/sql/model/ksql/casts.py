@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import datetime, timedelta
 from typing import Final
 
 from sqlglot import exp
@@ -10,13 +11,18 @@ from sqlglot import exp
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.database import quote_name, quote_text
+from logctl.services.sql.model.expression_text import filled, unless
+from logctl.services.sql.model.ksql.expression_parser import cast_node
+from logctl.services.sql.model.ksql.literals import instant_ms, time_literal
 from logctl.services.sql.model.ksql.refusals import refusal
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.statements import TextPosition
 from logctl.services.sql.model.ksql.type_rules import (
     INTEGER_TYPES,
     NULL_TYPE,
     TIME_TYPES,
     common_type,
+    decimal_digits,
     element_type,
     family,
     is_nested,
@@ -24,15 +30,32 @@ from logctl.services.sql.model.ksql.type_rules import (
     ksql_type_name,
     struct_fields,
 )
+from logctl.services.sql.model.ksql.typed_trees import put, typed
+from logctl.services.sql.model.ksql.value_texts import value_text
 
+TRIMMED: Final = r"regexp_replace({0}, '^[\x00-\x20]+|[\x00-\x20]+$', '', 'g')"
+FROM_BASE64: Final = "from_base64({0} || repeat('=', -length({0}) & 3))"
+_WHOLE_DATE: Final = "CASE length({0}) WHEN 4 THEN {0} || '-01-01' WHEN 7 THEN {0} || '-01' ELSE {0} END"
+_WHOLE_TIME: Final = (
+    r"regexp_replace(regexp_replace({0}, 'T(\d\d)($|[Z+-])', 'T\1:00\2'), '(T\d\d:\d\d)([Z+-])', '\1:00\2')"
+)
+_FINITE: Final = unless("NOT isfinite({0})", "{0}", "the number is not finite")
 _SPECIAL_CASTS: Final = {
-    ("TIMESTAMP", "VARCHAR"): "strftime({}, '%Y-%m-%dT%H:%M:%S.%g')",
-    ("TIMESTAMP", "DATE"): "CAST({} AS DATE)",
-    ("TIMESTAMP", "TIME"): "CAST({} AS TIME)",
-    ("DATE", "TIMESTAMP"): "CAST({} AS TIMESTAMP)",
+    ("TIMESTAMP", "DATE"): ("CAST({0} AS DATE)",),
+    ("TIMESTAMP", "TIME"): ("CAST({0} AS TIME)",),
+    ("DATE", "TIMESTAMP"): ("CAST({0} AS TIMESTAMP)",),
     # A cast straight to TIMESTAMP would ignore an offset such as +02:00.
-    ("VARCHAR", "TIMESTAMP"): "epoch_ms(epoch_ms(CAST({} AS TIMESTAMPTZ)))",
+    ("VARCHAR", "TIMESTAMP"): ("trim({0})", _WHOLE_DATE, _WHOLE_TIME, "epoch_ms(epoch_ms(CAST({0} AS TIMESTAMPTZ)))"),
+    ("VARCHAR", "DATE"): ("trim({0})", _WHOLE_DATE, "CAST({0} AS DATE)"),
+    ("VARCHAR", "TIME"): ("CAST({0} AS TIME)",),
+    ("VARCHAR", "BOOLEAN"): (TRIMMED, "(lower({0}) IN ('t', 'tr', 'tru', 'true', 'y', 'ye', 'yes'))"),
+    ("VARCHAR", "BLOB"): (TRIMMED, FROM_BASE64),
+    ("VARCHAR", "DOUBLE"): ("CAST(replace({0}, '_', '?') AS DOUBLE)", _FINITE),
+    # DuckDB would round '1.5', and read '1e3', '0x10' and '1_000'. The replacement makes those casts fail.
+    **{("VARCHAR", type_): (f"CAST(regexp_replace({{0}}, '[._a-zA-Z]', '?') AS {type_})",) for type_ in INTEGER_TYPES},
 }
+"""The templates that are applied in turn."""
+_DOUBLE_DIGITS: Final = 15
 
 
 def refusal_at(operand: SqlExpression, message: str, hint: str = "") -> UsageError:
@@ -49,8 +72,40 @@ def widened(operand: SqlExpression, type_: str) -> SqlExpression:
     return operand if operand.type == type_ else operand._replace(sql=f"CAST({operand.sql} AS {type_})", type=type_)
 
 
+def converted_in_tree(operand: SqlExpression, type_: str) -> SqlExpression:
+    """Return the operand after an implicit CAST, which its tree shows too."""
+    result = SqlExpression(cast_sql(operand.sql, operand.type, type_) or operand.sql, type_)
+    return (
+        result
+        if operand.tree is None
+        else put(operand.tree, result._replace(tree=cast_node(operand.tree.copy(), type_)))
+    )
+
+
+def as_time(operand: SqlExpression, type_: str) -> SqlExpression:
+    """Return a STRING as a DATE, TIME or TIMESTAMP, and a string literal also as a BIGINT of milliseconds."""
+    text = string_literal(operand)
+    if text is None or operand.tree is None:
+        return converted_in_tree(operand, type_) if operand.type == "VARCHAR" and type_ in TIME_TYPES else operand
+    result = time_literal(text, type_, operand.tree)
+    time_ms = instant_ms(text) or 0
+    if type_ == "BIGINT":
+        return put(operand.tree, result._replace(tree=typed(exp.Literal(this=str(time_ms), is_string=False), type_)))
+    if type_ != "TIME":
+        try:
+            text = (datetime(1970, 1, 1) + timedelta(milliseconds=time_ms)).isoformat(" ", "milliseconds")
+        except OverflowError:
+            raise refusal_at(operand, f"The time {text!r} lies outside the years 1 to 9999.") from None
+    literal = typed(exp.Literal.string(text[:10] if type_ == "DATE" else text), "VARCHAR")
+    return put(operand.tree, result._replace(tree=cast_node(literal, type_)))
+
+
 def unified(operands: Sequence[SqlExpression], subject: str) -> list[SqlExpression]:
-    """The operands as their common type. `subject` names them in the refusal, such as "The results of CASE"."""
+    """The operands as their common type. `subject` names them in the refusal, such as "The results of CASE".
+
+    Beside a date or time, a string is read as one."""
+    if time_type := next((operand.type for operand in operands if operand.type in TIME_TYPES), None):
+        operands = [as_time(operand, time_type) for operand in operands]
     type_ = NULL_TYPE
     for operand in operands:
         common = common_type(type_, operand.type)
@@ -62,35 +117,38 @@ def unified(operands: Sequence[SqlExpression], subject: str) -> list[SqlExpressi
     return [widened(operand, type_) for operand in operands]
 
 
-def cast_sql(sql: str, source: str, target: str, depth: int = 0) -> str | None:
+def cast_sql(sql: str, source: str, target: str, rules: QueryRules | None = None, depth: int = 0) -> str | None:
     """CAST with KSQL's meaning, or None if KSQL has no such cast."""
     if source == target:
         return sql
     if (source, target) in _SPECIAL_CASTS:
-        return _SPECIAL_CASTS[source, target].format(sql)
+        for template in _SPECIAL_CASTS[source, target]:
+            sql = filled(template, sql)
+        return sql
+    if target == "VARCHAR" and source != "BLOB":
+        return value_text(sql, source, rules or QueryRules())
     if is_nested(source):
-        return _nested_cast_sql(sql, source, target, depth) if family(source) == family(target) else None
+        return _nested_cast_sql(sql, source, target, rules, depth) if family(source) == family(target) else None
     if target in INTEGER_TYPES and family(source) in ("DOUBLE", "DECIMAL"):
         return f"CAST(trunc({sql}) AS {target})"
-    if target in INTEGER_TYPES and source == "VARCHAR":
-        # DuckDB would round '1.5', and read '1e3', '0x10' and '1_000'. The replacement makes those casts fail.
-        return f"CAST(regexp_replace({sql}, '[._a-zA-Z]', '?') AS {target})"
-    is_plain = (
-        source == NULL_TYPE
-        or (is_number(source) and is_number(target))
-        or (source == "VARCHAR" and (is_number(target) or target in ("BOOLEAN", *TIME_TYPES)))
-        or (target == "VARCHAR" and source != "BLOB")
-    )
+    if family(target) == "DECIMAL" and source == "VARCHAR":
+        return f"CAST(replace({sql}, '_', '?') AS {target})"
+    if family(target) == "DECIMAL" and source == "DOUBLE":
+        # Java rounds to the precision, and then to the scale. The factor makes printf round an exact half up.
+        precision = decimal_digits(target)[0]
+        factor = " * 1.0000000000000002e0" if precision < _DOUBLE_DIGITS else ""
+        return f"CAST(printf('%.{precision - 1}e', {sql}{factor}) AS {target})"
+    is_plain = source == NULL_TYPE or (is_number(source) and is_number(target))
     return f"CAST({sql} AS {target})" if is_plain else None
 
 
-def _nested_cast_sql(sql: str, source: str, target: str, depth: int) -> str | None:
+def _nested_cast_sql(sql: str, source: str, target: str, rules: QueryRules | None, depth: int) -> str | None:
     item = f"_item{depth}"
     if family(source) == "STRUCT":
         known, fields = struct_fields(source), []
         for name, type_ in struct_fields(target).items():
             value = f"struct_extract({item}, {quote_text(name)})" if name in known else "NULL"
-            converted = cast_sql(value, known.get(name, NULL_TYPE), type_, depth + 1)
+            converted = cast_sql(value, known.get(name, NULL_TYPE), type_, rules, depth + 1)
             if converted is None:
                 return None
             fields.append(f"{quote_name(name)} := {converted}")
@@ -98,7 +156,7 @@ def _nested_cast_sql(sql: str, source: str, target: str, depth: int) -> str | No
         return f"list_transform([{sql}], lambda {item}: {packed})[1]"
     is_array = family(source) == "ARRAY"
     value = item if is_array else f"struct_extract({item}, 'value')"
-    converted = cast_sql(value, element_type(source), element_type(target), depth + 1)
+    converted = cast_sql(value, element_type(source), element_type(target), rules, depth + 1)
     if converted is None:
         return None
     if is_array:

@@ -5,12 +5,13 @@ f(x, y)            Anonymous, in upper case  a[i]             Bracket(this, [i])
 ARRAY[x]           Array                     MAP(k := v)      Map(keys=Array, values=Array)
 STRUCT(a := x)     Struct of PropertyEQ      CAST(x AS type)  Cast; `meta["type"]` is the target
 SECONDS            Var, as the first argument of TIMESTAMPADD and its relatives
+(a, b) => x        Lambda(this=x, [Identifier]); a and b in x are Placeholder
 """
 
 from __future__ import annotations
 
 import re
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final, cast
 
 from sqlglot import exp
@@ -22,13 +23,14 @@ from logctl.services.sql.model.ksql.tokens import UNIT_MS, TokenCursor
 
 MAX_OPERATOR_DEPTH: Final = 150
 UNIT_FUNCTIONS: Final = frozenset({"TIMESTAMPADD", "TIMESTAMPSUB", "DATEADD", "DATESUB", "TIMEADD", "TIMESUB"})
+LAMBDA_FUNCTIONS: Final = ("TRANSFORM", "FILTER", "REDUCE")
 _NUMBER: Final = re.compile(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:E[+-]?[0-9]+)?")
 _UNSUPPORTED_SUFFIXES: Final = {
     ("OVER", "("): ("A window function (OVER)", ADHOC_HINT),
     ("FILTER", "("): ("FILTER after an aggregate", "To filter an aggregate's rows, use CASE in its argument."),
     ("AT", "TIME"): ("AT TIME ZONE", "To convert a timestamp to another time zone, use CONVERT_TZ."),
     ("::",): ("The cast operator ::", "To convert a value to another type, write CAST(value AS type)."),
-    ("=>",): ("A lambda function (=>)", ""),
+    ("=>",): ("A lambda function (=>) in this place", "TRANSFORM, FILTER and REDUCE take lambda functions."),
     ("==",): ("The operator ==", "To test two values for equality, compare with =."),
     ("ILIKE",): ("ILIKE", "To match a pattern in any letter case, write LCASE(value) LIKE 'pattern'."),
     ("NOT", "ILIKE"): ("ILIKE", "To exclude a pattern in any letter case, write LCASE(value) NOT LIKE 'pattern'."),
@@ -36,6 +38,8 @@ _UNSUPPORTED_SUFFIXES: Final = {
 
 
 class ExpressionParser(TokenCursor):
+    _variables: tuple[str, ...] = ()
+
     def expect_expression(self) -> exp.Expression:
         with self.nested():
             tree = cast(exp.Expression, self._parse_disjunction())
@@ -178,6 +182,8 @@ class ExpressionParser(TokenCursor):
         if self.word() == "(":
             return self._call(name.upper())
         if not self.take("."):
+            if name in self._variables:
+                return exp.Placeholder(this=name)
             return exp.Column(this=identifier(name))
         column = exp.Star() if self.take("*") else identifier(self.expect_name("a column name"))
         if self.word() == ".":
@@ -190,13 +196,30 @@ class ExpressionParser(TokenCursor):
             return exp.Anonymous(this=name, expressions=[])
         if self.take("(", "*", ")"):
             return exp.Anonymous(this=name, expressions=[exp.Star()])
-        if name in ("TRANSFORM", "FILTER", "REDUCE", "EXTRACT", "TRY_CAST"):
+        if name in ("EXTRACT", "TRY_CAST"):
             raise refusal(self._position_at(self._prev.start), f"The function {name} is not supported.")
-        arguments = list(self.enclosed(self.expect_expression))
+        arguments = list(self.enclosed(self._lambda_or_value if name in LAMBDA_FUNCTIONS else self.expect_expression))
         first = arguments[0]
         if name in UNIT_FUNCTIONS and isinstance(first, exp.Column) and first.name.removesuffix("S") in UNIT_MS:
             arguments[0] = exp.Var(this=first.name.removesuffix("S"))
         return exp.Anonymous(this=name, expressions=arguments)
+
+    def _lambda_or_value(self) -> exp.Expression:
+        ahead = 2
+        while self.word(ahead) == ",":
+            ahead += 2
+        has_list = (self.word(), self.word(ahead), self.word(ahead + 1)) == ("(", ")", "=>")
+        if not has_list and self.word(1) != "=>":
+            return self.expect_expression()
+        read_name = partial(self.expect_name, "the name of a variable")
+        names = self.enclosed(read_name) if has_list else (read_name(),)
+        if len(set(names)) < len(names):
+            self.fail("A lambda function has two variables of the same name.")
+        self.expect("=>")
+        outer, self._variables = self._variables, (*self._variables, *names)
+        body = self.expect_expression()
+        self._variables = outer
+        return exp.Lambda(this=body, expressions=list(map(identifier, names)))
 
 
 def identifier(name: str) -> exp.Identifier:

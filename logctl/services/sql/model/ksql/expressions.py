@@ -3,40 +3,37 @@
 The `tree` of the result is a copy of the parsed tree (see `expression_parser`). Each column in it is named as in the
 text, such as `l."ID"` or `g0`, and each value has its type in `meta["type"]` (DuckDB's text) and in `type`. A string
 that is compared with a time is a Cast, or a number of milliseconds. Implicit widening of numbers is not in the tree.
+
+A call, a cast and an item of a constructor are `isolated`: where one fails, the expression around it gets a null.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from datetime import datetime, timedelta
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, Protocol
 
 from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.database import quote_name, quote_text
+from logctl.services.sql.model.expression_text import isolated, required
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.arithmetic import arithmetic, concatenation
-from logctl.services.sql.model.ksql.casts import cast_sql, refusal_at, string_literal, unified, widened
-from logctl.services.sql.model.ksql.expression_parser import cast_node, data_type
+from logctl.services.sql.model.ksql.array_functions import zipped_map
+from logctl.services.sql.model.ksql.casts import cast_sql, refusal_at, unified, widened
+from logctl.services.sql.model.ksql.comparisons import ARITHMETIC, COMPARISONS, comparable, comparison, like, list_items
+from logctl.services.sql.model.ksql.expression_parser import LAMBDA_FUNCTIONS
 from logctl.services.sql.model.ksql.functions import call_function
-from logctl.services.sql.model.ksql.literals import instant_ms, number_literal, time_literal
-from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
-from logctl.services.sql.model.ksql.rules import QueryRules
+from logctl.services.sql.model.ksql.lambdas import call_with_lambdas
+from logctl.services.sql.model.ksql.literals import number_literal
+from logctl.services.sql.model.ksql.refusals import name_hint, refusal
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.tokens import repeated_name
 from logctl.services.sql.model.ksql.type_rules import NULL_TYPE, family, ksql_type_name
+from logctl.services.sql.model.ksql.typed_trees import put
 
 MAX_SQL_CHARACTERS: Final = 2_000_000
-TIME_COLUMNS: Final = ("ROWTIME", "WINDOWSTART", "WINDOWEND")
-_ARITHMETIC: Final[dict[type, str]] = {exp.Add: "+", exp.Sub: "-", exp.Mul: "*", exp.Div: "/", exp.Mod: "%"}
-_ORDERINGS: Final[dict[type, str]] = {exp.LT: "<", exp.LTE: "<=", exp.GT: ">", exp.GTE: ">="}
-_COMPARISONS: Final[dict[type, str]] = {
-    exp.EQ: "=",
-    exp.NEQ: "<>",
-    exp.NullSafeEQ: "IS NOT DISTINCT FROM",
-    exp.NullSafeNEQ: "IS DISTINCT FROM",
-    **_ORDERINGS,
-}
+_PREDICATES: Final = (*COMPARISONS, exp.Between, exp.In)
 _OPERATOR_NAMES: Final[dict[type, str]] = {
     exp.BitwiseAnd: "The operator &",
     exp.BitwiseOr: "The operator |",
@@ -57,13 +54,18 @@ class NameScope(Protocol):
 
 def compile_expression(parsed: exp.Expression, scope: NameScope) -> SqlExpression:
     """Raises UsageError. The parsed tree stays as it is."""
-    holder = exp.Paren(this=parsed.copy())
-    result = _Compiler(scope).compile(holder.this)
-    return result._replace(tree=holder.this.pop())
+    return _compiled(exp.Paren(this=parsed.copy()), scope)
 
 
 def compile_condition(parsed: exp.Expression, scope: NameScope, clause: str) -> SqlExpression:
-    return _condition(compile_expression(parsed, scope), clause)
+    holder = exp.Paren(this=parsed.copy())
+    holder.meta["is_condition"] = True
+    return _condition(_compiled(holder, scope), clause)
+
+
+def _compiled(holder: exp.Paren, scope: NameScope) -> SqlExpression:
+    result = _Compiler(scope, {}).compile(holder.this)
+    return result._replace(tree=holder.this.pop())
 
 
 def _condition(operand: SqlExpression, place: str) -> SqlExpression:
@@ -72,48 +74,64 @@ def _condition(operand: SqlExpression, place: str) -> SqlExpression:
     return widened(operand, "BOOLEAN")
 
 
-def _put(node: Any, result: SqlExpression) -> SqlExpression:
-    """Record the type in the tree. If the result has a tree of its own, that tree replaces the node."""
-    if result.tree is not None:
-        replacement = result.tree.copy()
-        replacement.meta["position"] = position_of(node)
-        _replace(node, replacement)
-        node = replacement
-    node.meta["type"] = result.type
-    node.type = data_type(result.type)
-    return result._replace(tree=node)
-
-
-def _replace(node: Any, replacement: exp.Expression) -> None:
-    """sqlglot's `replace` renumbers the whole list that a node is in, which takes quadratic time for a long list."""
-    if node.index is None:
-        node.replace(replacement)
-    else:
-        node.parent.args[node.arg_key][node.index] = replacement
-        replacement.parent, replacement.arg_key, replacement.index = node.parent, node.arg_key, node.index
+def _is_isolated(node: exp.Expr) -> bool:
+    """The caller catches the failure of the whole expression."""
+    if isinstance(node, exp.Anonymous | exp.Cast):
+        user = node.parent
+        while isinstance(user, exp.Paren):
+            user = user.parent
+        return user is not None
+    return isinstance(node.parent, exp.Array | exp.PropertyEQ) and node.find(exp.Binary, exp.Neg) is not None
 
 
 class _Compiler:
-    def __init__(self, scope: NameScope) -> None:
+    """`variables`: those of the enclosing lambda functions."""
+
+    def __init__(self, scope: NameScope, variables: Mapping[str, SqlExpression], depth: int = 0) -> None:
         self._scope = scope
+        self._rules = scope.rules
+        self._variables = variables
+        self._depth = depth
 
     def compile(self, node: Any) -> SqlExpression:
-        result = self._scope.resolve(node)
+        has_variable = self._variables and any(each.name in self._variables for each in node.find_all(exp.Placeholder))
+        result = None if has_variable else self._scope.resolve(node)
         if result is None:
             rule = _RULES.get(type(node))
             if rule is None:
                 raise refusal(node, f"{_OPERATOR_NAMES.get(type(node), node.key.upper())} is not supported.")
             result = rule(self, node)._replace(tree=None)
+            if _is_isolated(node):
+                result = result._replace(sql=isolated(result.sql))
         if len(result.sql) > MAX_SQL_CHARACTERS:
             hint = "To shorten the SQL expression, compute any large part of it as a column in a separate query."
             raise refusal(node, "The SQL expression is too large.", hint)
-        return _put(node, result)
+        return put(node, result)
 
     def each(self, nodes: Sequence[exp.Expr]) -> list[SqlExpression]:
         return [self.compile(node) for node in list(nodes)]
 
+    def _strict(self, value: SqlExpression) -> SqlExpression:
+        """In a lambda function, an operator with a null operand fails the whole call, as in ksqlDB."""
+        return value._replace(sql=required(value.sql)) if self._variables else value
+
+    def _condition(self, node: exp.Expr, place: str) -> str:
+        operand = _condition(self.compile(node), place)
+        return operand.sql if isinstance(node.unnest(), (*_PREDICATES, exp.Connector)) else self._strict(operand).sql
+
+    def variable(self, node: exp.Placeholder) -> SqlExpression:
+        if node.name not in self._variables:
+            raise refusal(node, f"The variable {node.name} of a lambda function cannot be used in this place.")
+        return self._variables[node.name]
+
     def literal(self, node: exp.Literal) -> SqlExpression:
-        return SqlExpression(quote_text(node.name), "VARCHAR") if node.is_string else number_literal(node.name, node)
+        return SqlExpression(quote_text(node.name), "VARCHAR") if node.is_string else self._number(node.name, node)
+
+    def _number(self, text: str, node: exp.Expr) -> SqlExpression:
+        number, former = number_literal(text, node), number_literal(text, node, counts_zero=False)
+        user = node.parent.parent if isinstance(node.parent, exp.Neg) else node.parent
+        has_effect = number != former and not isinstance(user, (*_PREDICATES, exp.Cast))
+        return former if has_effect and self._rules.keeps(FormerRule.FRACTION_PRECISION) else number
 
     def negation(self, node: exp.Neg) -> SqlExpression:
         is_literal = isinstance(node.this, exp.Literal)
@@ -121,59 +139,52 @@ class _Compiler:
         if not types.is_number(operand.type):
             raise refusal(node, f"The minus sign needs a number, not {ksql_type_name(operand.type)}.")
         if is_literal and isinstance(node.this, exp.Literal):
-            return number_literal(f"-{node.this.name}", node)
-        return SqlExpression(f"(- {operand.sql})", operand.type)
+            return self._number(f"-{node.this.name}", node)
+        return self._strict(SqlExpression(f"(- {operand.sql})", operand.type))
 
-    def arithmetic(self, node: exp.Binary) -> SqlExpression:
-        return arithmetic(_ARITHMETIC[type(node)], self.compile(node.this), self.compile(node.expression))
+    def operation(self, node: exp.Binary) -> SqlExpression:
+        left, right = self.each([node.this, node.expression])
+        is_text = {left.type, right.type} - {NULL_TYPE} == {"VARCHAR"}
+        if isinstance(node, exp.DPipe) or (isinstance(node, exp.Add) and is_text):
+            return concatenation(node, left, right, self._rules)
+        return self._strict(arithmetic(ARITHMETIC[type(node)], left, right))
 
     def connective(self, node: exp.Binary) -> SqlExpression:
         word = node.key.upper()
-        left, right = _condition(self.compile(node.this), word), _condition(self.compile(node.expression), word)
-        return SqlExpression(f"({left.sql} {word} {right.sql})", "BOOLEAN")
+        left, right = self._condition(node.this, word), self._condition(node.expression, word)
+        if self._variables:  # the right side must not fail if the left side decides
+            test = left if word == "AND" else f"NOT {left}"
+            return SqlExpression(f"(CASE WHEN {test} THEN {right} ELSE {word == 'OR'} END)", "BOOLEAN")
+        return SqlExpression(f"({left} {word} {right})", "BOOLEAN")
+
+    def inversion(self, node: exp.Not) -> SqlExpression:
+        return SqlExpression(f"(NOT {self._condition(node.this, 'NOT')})", "BOOLEAN")
 
     def comparison(self, node: exp.Binary) -> SqlExpression:
-        left, right = self._comparable([node.this, node.expression], is_ordered=type(node) in _ORDERINGS)
-        return SqlExpression(f"({left} {_COMPARISONS[type(node)]} {right})", "BOOLEAN")
+        return comparison(node, self.each([node.this, node.expression]), self._rules)
 
     def between(self, node: exp.Between) -> SqlExpression:
-        value, low, high = self._comparable([node.this, node.args["low"], node.args["high"]], is_ordered=True)
-        return SqlExpression(f"({value} BETWEEN {low} AND {high})", "BOOLEAN")
+        return comparison(node, self.each([node.this, node.args["low"], node.args["high"]]), self._rules)
 
     def membership(self, node: exp.In) -> SqlExpression:
-        value, *choices = self._comparable([node.this, *node.expressions], is_ordered=False)
-        return SqlExpression(f"({value} IN ({', '.join(choices)}))", "BOOLEAN")
-
-    def _comparable(self, nodes: Sequence[exp.Expr], *, is_ordered: bool) -> list[str]:
-        operands = self.each(nodes)
-        time_type = next(filter(None, map(_time_type, operands)), None)
-        if time_type is not None:
-            operands = [_as_time(operand, time_type) for operand in operands]
-        operands = unified(operands, "The compared values")
-        if is_ordered and types.is_nested(operands[0].type):
-            raise refusal_at(operands[0], f"Values of type {family(operands[0].type)} cannot be compared with < or >.")
-        return [operand.sql for operand in operands]
+        return comparison(node, list_items([node.this, *node.expressions], self.compile), self._rules)
 
     def like(self, node: exp.Like, escape: str = "") -> SqlExpression:
-        operands = self.each([node.this, node.expression])
-        for operand in operands:
-            if operand.type not in ("VARCHAR", NULL_TYPE):
-                raise refusal_at(operand, f"LIKE needs STRING operands, not {ksql_type_name(operand.type)}.")
-        operator = "NOT LIKE" if node.args.get("negate") else "LIKE"
-        return SqlExpression(f"({operands[0].sql} {operator} {operands[1].sql}{escape})", "BOOLEAN")
+        return self._strict(like(node, self.compile(node.this), self.compile(node.expression), escape))
 
     def escaped_like(self, node: exp.Escape) -> SqlExpression:
         character = node.expression.name if node.expression.is_string else ""
         if len(character.encode()) != 1:
             raise refusal(node.expression, "ESCAPE needs one ASCII character in single quotes.")
-        return _put(node.this, self.like(node.this, f" ESCAPE {quote_text(character)}"))
+        return put(node.this, self.like(node.this, character))
 
     def case(self, node: exp.Case) -> SqlExpression:
         branches, default = node.args["ifs"], node.args.get("default")
         if node.this is None:
-            subject, tests = "", [_condition(test, "WHEN").sql for test in self.each([b.this for b in branches])]
+            subject, tests = "", [self._condition(branch.this, "WHEN") for branch in branches]
         else:
-            subject, *tests = self._comparable([node.this, *(branch.this for branch in branches)], is_ordered=False)
+            compared = comparable(self.each([node.this, *(branch.this for branch in branches)]), is_ordered=False)
+            subject, *tests = (operand.sql for operand in compared)
         values = [branch.args["true"] for branch in branches] + ([] if default is None else [default])
         results = unified(self.each(values), "The results of CASE")
         parts = [f"WHEN {test} THEN {result.sql}" for test, result in zip(tests, results, strict=False)]
@@ -182,7 +193,7 @@ class _Compiler:
 
     def cast(self, node: exp.Cast) -> SqlExpression:
         operand, target = self.compile(node.this), node.meta["type"]
-        sql = cast_sql(operand.sql, operand.type, target)
+        sql = cast_sql(operand.sql, operand.type, target, self._rules)
         if sql is None:
             message = f"CAST from {ksql_type_name(operand.type)} to {ksql_type_name(target)} is not supported."
             raise refusal(node, message, _cast_hint(operand.type, target))
@@ -211,14 +222,17 @@ class _Compiler:
         raise refusal(node, message, "Index an ARRAY with a number from 1, and a MAP with a STRING.")
 
     def array(self, node: exp.Array) -> SqlExpression:
-        elements = unified(self.each(node.expressions), "The elements")
+        elements = unified(list_items(node.expressions, self.compile), "The elements")
         return SqlExpression(f"[{', '.join(element.sql for element in elements)}]", f"{elements[0].type}[]")
 
     def map(self, node: exp.Map) -> SqlExpression:
         keys, values = self.each([node.args["keys"], node.args["values"]])
         if keys.type != "VARCHAR[]":
             raise refusal(node, "A MAP with keys other than STRING is not supported.")
-        return SqlExpression(f"map({keys.sql}, {values.sql})", types.map_type(types.element_type(values.type)))
+        nodes = node.args["keys"].expressions
+        has_unique_keys = len({key.name for key in nodes if key.is_string}) == len(nodes)
+        sql = f"map({keys.sql}, {values.sql})" if has_unique_keys else zipped_map(keys.sql, values.sql)
+        return SqlExpression(sql, types.map_type(types.element_type(values.type)))
 
     def struct(self, node: exp.Struct) -> SqlExpression:
         names = [field.this.name for field in node.expressions]
@@ -229,60 +243,34 @@ class _Compiler:
         return SqlExpression(f"struct_pack({sql})", types.struct_type((name, v.type) for name, v in fields.items()))
 
     def call(self, node: exp.Anonymous) -> SqlExpression:
-        return call_function(node, self.each)
+        if node.name not in LAMBDA_FUNCTIONS:
+            return call_function(node, self.each, self._rules)
 
+        def compile_with(part: exp.Expr, variables: Mapping[str, SqlExpression]) -> SqlExpression:
+            return _Compiler(self._scope, {**self._variables, **variables}, self._depth + 1).compile(part)
 
-def _time_type(operand: SqlExpression) -> str | None:
-    """The type as which a string is read if it is compared with the operand."""
-    if operand.type in types.TIME_TYPES:
-        return operand.type
-    return "BIGINT" if isinstance(operand.tree, exp.Column) and operand.tree.name in TIME_COLUMNS else None
-
-
-def _as_time(operand: SqlExpression, type_: str) -> SqlExpression:
-    text = string_literal(operand)
-    if text is None or operand.tree is None:
-        return operand
-    result = time_literal(text, type_, operand.tree)
-    time_ms = instant_ms(text) or 0
-    if type_ == "BIGINT":
-        return _put(operand.tree, result._replace(tree=_typed(exp.Literal(this=str(time_ms), is_string=False), type_)))
-    if type_ == "TIMESTAMP":
-        try:
-            text = (datetime(1970, 1, 1) + timedelta(milliseconds=time_ms)).isoformat(" ", "milliseconds")
-        except OverflowError:
-            raise refusal_at(operand, f"The time {text!r} lies outside the years 1 to 9999.") from None
-    return _put(operand.tree, result._replace(tree=cast_node(_typed(exp.Literal.string(text), "VARCHAR"), type_)))
-
-
-def _typed(node: exp.Expression, type_: str) -> exp.Expression:
-    _put(node, SqlExpression("", type_))
-    return node
+        return call_with_lambdas(node, compile_with, self._depth)
 
 
 def _cast_hint(source: str, target: str) -> str:
     if "BLOB" in (source, target):
         return "Use TO_BYTES or FROM_BYTES."
-    if "TIMESTAMP" in (source, target):
-        return "Use FROM_UNIXTIME or UNIX_TIMESTAMP."
-    return "Use TO_JSON_STRING." if target == "VARCHAR" else ""
+    return "Use FROM_UNIXTIME or UNIX_TIMESTAMP." if "TIMESTAMP" in (source, target) else ""
 
 
 _RULES: Final[dict[type, Callable[[_Compiler, Any], SqlExpression]]] = {
-    **dict.fromkeys(_ARITHMETIC, _Compiler.arithmetic),
-    **dict.fromkeys(_COMPARISONS, _Compiler.comparison),
+    **dict.fromkeys((*ARITHMETIC, exp.DPipe), _Compiler.operation),
+    **dict.fromkeys(COMPARISONS, _Compiler.comparison),
     exp.Literal: _Compiler.literal,
     exp.Null: lambda compiler, node: SqlExpression("NULL", NULL_TYPE),
     exp.Boolean: lambda compiler, node: SqlExpression("true" if node.this else "false", "BOOLEAN"),
     exp.Var: lambda compiler, node: SqlExpression(node.name, "UNIT"),
     exp.Paren: lambda compiler, node: compiler.compile(node.this),
     exp.Neg: _Compiler.negation,
-    exp.DPipe: lambda compiler, node: concatenation(*compiler.each([node.this, node.expression])),
+    exp.Placeholder: _Compiler.variable,
     exp.And: _Compiler.connective,
     exp.Or: _Compiler.connective,
-    exp.Not: lambda compiler, node: SqlExpression(
-        f"(NOT {_condition(compiler.compile(node.this), 'NOT').sql})", "BOOLEAN"
-    ),
+    exp.Not: _Compiler.inversion,
     exp.Is: lambda compiler, node: SqlExpression(f"({compiler.compile(node.this).sql} IS NULL)", "BOOLEAN"),
     exp.Between: _Compiler.between,
     exp.In: _Compiler.membership,

@@ -18,7 +18,7 @@ from logctl.services.sql.model.formats.rules import (
     check_options,
     record_parts,
 )
-from logctl.services.sql.model.formats.time_patterns import strptime_pattern
+from logctl.services.sql.model.formats.time_patterns import constant_pattern, parsed_time
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal
 from logctl.services.sql.model.ksql.scopes import PSEUDO_COLUMNS, WINDOW_COLUMNS
@@ -140,7 +140,7 @@ def check_relation(relation: SqlRelation, position: TextPosition) -> None:
 
                 plain_messages(part)
         if relation.timestamp_format is not None:
-            strptime_pattern(relation.timestamp_format)
+            parsed_time("NULL", constant_pattern(relation.timestamp_format))
     if relation.timestamp_column is not None:
         _check_timestamp(relation, relation.timestamp_column, position)
 

@@ -2,15 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import duckdb
 
 from logctl.services.sql.model.continuous.plan import SqlExpression
-from logctl.services.sql.model.ksql.casts import string_literal, unified, widened
-from logctl.services.sql.model.ksql.type_rules import SIMPLE_TYPES, common_type, element_type, family, is_number
+from logctl.services.sql.model.expression_text import filled, once, switch, unless
+from logctl.services.sql.model.ksql.casts import as_time, refusal_at, string_literal, unified, widened
+from logctl.services.sql.model.ksql.rules import QueryRules
+from logctl.services.sql.model.ksql.type_rules import (
+    SIMPLE_TYPES,
+    TIME_TYPES,
+    common_type,
+    element_type,
+    family,
+    is_number,
+)
+
+MAX_BUILT_LENGTH: Final = 1_000_000
+"""A number in a record decides the length of a series or a padding. A longer result fails the row."""
 
 
 class FunctionForm(NamedTuple):
@@ -19,27 +31,34 @@ class FunctionForm(NamedTuple):
 
     `result`: DuckDB's type, in which `{first}` is the first argument's type and `{element}` the type of its elements.
     `sql`: a function of the arguments, or a template with `{0}`, `{1}`, ... and `{all}`. The text is cast to `result`.
+    `takes_rules`: whether the function gets the query's rules before the arguments.
     """
 
     parameters: str
     result: str | Callable[[Sequence[SqlExpression]], str]
     sql: str | Callable[..., str]
+    takes_rules: bool = False
 
-    def apply(self, name: str, arguments: Sequence[SqlExpression]) -> SqlExpression | None:
+    def apply(self, name: str, arguments: Sequence[SqlExpression], rules: QueryRules) -> SqlExpression | None:
         """None if the arguments do not fit."""
         kinds = self.parameters.removesuffix("...").split()
         if self.parameters.endswith("..."):
             kinds += kinds[-1:] * (len(arguments) - len(kinds))
         if len(kinds) != len(arguments) or not all(map(_fits, kinds, arguments)):
             return None
-        pairs = list(zip(kinds, arguments, strict=True))
+        pairs = [
+            (kind, as_time(argument, kind) if kind in TIME_TYPES else argument)
+            for kind, argument in zip(kinds, arguments, strict=True)
+        ]
         same = iter(unified([argument for kind, argument in pairs if kind == "SAME"], f"The arguments of {name}"))
         arguments = [
             next(same) if kind == "SAME" else widened(argument, SIMPLE_TYPES.get(kind, argument.type))
             for kind, argument in pairs
         ]
-        texts = [argument.sql for argument in arguments]
-        sql = self.sql.format(*texts, all=", ".join(texts)) if isinstance(self.sql, str) else self.sql(*arguments)
+        if isinstance(self.sql, str):
+            sql = filled(self.sql, *(argument.sql for argument in arguments))
+        else:
+            sql = self.sql(rules, *arguments) if self.takes_rules else self.sql(*arguments)
         type_ = self._result_type(arguments)
         return SqlExpression(f"CAST({sql} AS {type_})", type_)
 
@@ -51,6 +70,8 @@ class FunctionForm(NamedTuple):
 
 
 def _fits(kind: str, argument: SqlExpression) -> bool:
+    if kind in TIME_TYPES and argument.type == "VARCHAR":
+        return True
     if kind in SIMPLE_TYPES:
         return common_type(argument.type, SIMPLE_TYPES[kind]) == SIMPLE_TYPES[kind]
     if kind == "LITERAL":
@@ -58,6 +79,21 @@ def _fits(kind: str, argument: SqlExpression) -> bool:
     if kind == "NUMBER":
         return is_number(argument.type)
     return kind in ("ANY", "SAME") or family(argument.type) == kind
+
+
+def chosen(option: SqlExpression, noun: str, results: Mapping[str, str]) -> str:
+    """Return the result that the option names, in any letter case. An unknown constant is refused."""
+    name = string_literal(option)
+    if name is None:
+
+        def by_row(key: str) -> str:
+            return switch(key, results, unless(f"{key} IS NOT NULL", "NULL", f"the {noun} is unknown"))
+
+        return once(f"lower({option.sql})", by_row)
+    if name.lower() not in results:
+        hint = f"Use the {noun} {' or '.join(map(repr, filter(None, results)))}."
+        raise refusal_at(option, f"The {noun} {name[:60]!r} is not supported.", hint)
+    return results[name.lower()]
 
 
 @lru_cache(maxsize=256)
