@@ -22,12 +22,13 @@ class ListedQuery(TypedDict):
     ]
     lag: Annotated[int | None, "number of offsets in the input topics that the query has not read yet"]
     records_per_s: float | None
-    late: Annotated[int | None, "number of records that came after their window's grace period"]
+    late: Annotated[int | None, "number of records that came after the grace period of their window or join"]
     unreadable: Annotated[
         int | None, "number of the query's input records that did not fit the declared format and columns"
     ]
     failed_rows: Annotated[int | None, "number of rows for which an expression of the query failed"]
     problem: Annotated[str | None, "why the query does not run, or why it drops new records as late"]
+    unmatched: Annotated[int | None, "number of stream records that had no partner in the query's joins"]
 
 
 class ListedQueryPosition(TypedDict):
@@ -85,6 +86,8 @@ def _headline(item: Mapping[str, Any]) -> str:
         counts = ", ".join(f"{count_text(item[field])} {word}" for field, word in figures)
         rate = "" if item["records_per_s"] is None else f"; now {rate_count_text(item['records_per_s'])}"
         lines.append(f"  records: {counts}{rate}")
+        if item["unmatched"] is not None:
+            lines.append(f"  records without a join partner: {count_text(item['unmatched'])}")
         held, failed = count_text(item["state_rows"]), count_text(item["failed_rows"])
         lines.append(f"  rows in the query's state: {held}; rows for which a SQL expression failed: {failed}")
     details = {
@@ -116,6 +119,7 @@ QUERIES: Final = Listing(
         count("FAILED-ROWS", "failed_rows", spare=DETAIL),
         plain("ENGINE", "engine", spare=DETAIL),
         plain("PROBLEM", "problem", prose=True),
+        count("UNMATCHED", "unmatched", spare=USEFUL),
     ),
     also=OfCluster,
 )
@@ -134,7 +138,7 @@ DESCRIBED_QUERIES: Final = Listing(
         "QUERY",
         _headline,
         (
-            *(column for column in QUERIES.columns if column.title not in ("ID", "LAG")),
+            *(column for column in QUERIES.columns if column.title not in ("ID", "LAG", "UNMATCHED")),
             count("TOTAL-LAG", "lag"),
             count("READ", "read"),
             count("WRITTEN", "written"),
@@ -150,6 +154,7 @@ DESCRIBED_QUERIES: Final = Listing(
             plain("ADVICE", "advice"),
             plain("FORMER-RULES", "former_rules"),
             plain("STATEMENT", "statement"),
+            count("UNMATCHED", "unmatched"),
         ),
     ),
     OfCluster,

@@ -101,7 +101,7 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
 
 def _has_late_records(query: QueryDefinition) -> bool:
     """Whether the query has windows or joins two streams. Planning the statement would need the extra `sql`."""
-    is_stream_join = [relation.kind for relation in query.inputs] == ["STREAM", "STREAM"]
+    is_stream_join = sum(relation.kind == "STREAM" for relation in query.inputs) > 1
     return is_stream_join or (query.sink.window_size_ms is not None and query.inputs[0].window_size_ms is None)
 
 
@@ -200,6 +200,7 @@ def _item(
         "unreadable": status.unreadable if status else None,
         "failed_rows": status.failed_rows if status else None,
         "problem": condition.problem,
+        "unmatched": status.unmatched if status else None,
         "statement": query.statement,
         "inputs": [relation.name for relation in query.inputs],
         "sink_topic": query.sink.topic,

@@ -36,6 +36,7 @@ _MORE_QUERY_COLUMNS: Final = {
     "failed_rows": "BIGINT",
     "state_rows": "BIGINT",
     "statement": "VARCHAR",
+    "unmatched": "BIGINT",
 }
 
 

@@ -32,6 +32,7 @@ DECLARATIONS = [
     "STREAM other (id STRING KEY, m INT) WITH (KAFKA_TOPIC='other', VALUE_FORMAT='JSON')",
     "STREAM csv (n INT) WITH (KAFKA_TOPIC='csv', VALUE_FORMAT='DELIMITED')",
     "TABLE names (id STRING PRIMARY KEY, aliases ARRAY<STRING>) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON')",
+    "TABLE ages (id STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='ages', VALUE_FORMAT='JSON')",
     "TABLE w (id STRING PRIMARY KEY, n INT) "
     "WITH (KAFKA_TOPIC='w', VALUE_FORMAT='JSON', WINDOW_TYPE='TUMBLING', WINDOW_SIZE='1 HOUR')",
 ]
@@ -62,7 +63,15 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("STREAM r AS SELECT id, TIMESTAMPTOSTRING(ROWTIME, 'HH', 'CET') AS c FROM s", "TIMESTAMPTOSTRING with 3"),
         ("STREAM r AS SELECT id, n FROM s WHERE id LIKE customerid", "LIKE with a pattern that is not a literal"),
         ("STREAM r AS SELECT id, n AS `_logctl_key` FROM s", "the column name _logctl_key"),
-        ("STREAM r AS SELECT s.id, aliases FROM s JOIN names ON s.id = names.id", "in a joined table"),
+        ("STREAM r AS SELECT s.id, aliases FROM s ASOF JOIN names ON s.id = names.id", "in a joined table"),
+        ("STREAM r AS SELECT s.id, n FROM s JOIN names ON s.id = names.id", "a table without ASOF"),
+        ("STREAM r AS SELECT * FROM s LEFT JOIN other WITHIN 1 HOUR ON s.id = other.id", "without GRACE PERIOD"),
+        ("STREAM r AS SELECT * FROM s RIGHT JOIN other WITHIN 1 HOUR ON s.id = other.id", "RIGHT JOIN"),
+        ("TABLE r AS SELECT * FROM ages JOIN names ON ages.id = names.id", "a join of two tables"),
+        (
+            "STREAM r AS SELECT * FROM s JOIN other WITHIN 1 HOUR ON s.id = other.id ASOF JOIN names ON s.id = names.id",
+            "more than two inputs",
+        ),
         ("TABLE r AS SELECT x, COUNT(*) AS c FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY x", "the type DOUBLE"),
         ("TABLE r AS SELECT n, COUNT(*) AS c FROM s WINDOW TUMBLING (SIZE 1000 DAYS) GROUP BY n", "1,000 days"),
         (
@@ -211,5 +220,5 @@ def test_only_a_row_that_is_not_replaced_becomes_a_tombstone() -> None:
 
 
 def test_no_consumer_of_a_job_creates_its_topic() -> None:
-    sources = program("STREAM r AS SELECT s.id, n FROM s JOIN names ON s.id = names.id").definitions[:2]
+    sources = program("STREAM r AS SELECT s.id, n FROM s ASOF JOIN names ON s.id = names.id").definitions[:2]
     assert ["'properties.allow.auto.create.topics' = 'false'" in source for source in sources] == [True, True]

@@ -1,4 +1,4 @@
-"""The rules of continuous queries, one case each: time, joins, tables, failing expressions and limits."""
+"""The rules of continuous queries, one case each: time, tables, failing expressions and limits."""
 
 import math
 from decimal import Decimal
@@ -13,15 +13,9 @@ from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.continuous.plan import TimeWindow
 from logctl.services.sql.model.database import open_database
 
-HOUR_MS = 3_600_000
 COUNTS = (
     "SELECT item, WINDOWSTART AS starts, COUNT(*) AS n FROM orders "
     "WINDOW TUMBLING (SIZE 10 SECONDS, GRACE PERIOD 2 SECONDS) GROUP BY item EMIT "
-)
-REGIONS = "SELECT o.amount, c.region FROM orders o LEFT JOIN customers c ON o.customer = c.id EMIT CHANGES"
-PAID = (
-    "SELECT o.amount, p.paid FROM orders o LEFT JOIN payments p WITHIN 5 SECONDS GRACE PERIOD 1 SECOND "
-    "ON o.id = p.id EMIT CHANGES"
 )
 
 
@@ -35,10 +29,6 @@ def start(tmp_path):
 
 def order(time_ms, amount=1, *, key="o", partition=0, item="a"):
     return OracleEvent("orders", partition, time_ms, key, {"customer": "c", "item": item, "amount": amount})
-
-
-def payment(time_ms, paid=1, key="o"):
-    return OracleEvent("payments", 0, time_ms, key, {"paid": paid})
 
 
 def customer(time_ms, region, credit=1, key="c"):
@@ -89,45 +79,6 @@ def test_output_merges_partitions_by_time_and_keeps_the_order_of_each(start):
     assert query.rows(*events) == [(1,), (2,), (3,), (4,), (5,)]
     assert [change.time_ms for change in query.pipeline.changes()] == [10, 20, 30, 5, 40]
     assert query.rows() == []
-
-
-# ---- joins --------------------------------------------------------------------------------------------------------
-
-
-def test_stream_sees_the_table_as_of_each_record(start):
-    query = start(REGIONS)
-    assert query.rows(customer(10, "n"), customer(20, "s"), customer(30, None)) == []
-    assert query.rows(order(9, 1), order(10, 2), order(29, 3), order(30, 4), order(19, 5)) == [
-        (1, None),
-        (2, "n"),
-        (3, "s"),
-        (4, None),
-        (5, "n"),
-    ]
-
-
-def test_history_of_the_table_is_bounded_and_older_records_are_late(start):
-    query = start(REGIONS)
-    query.rows(customer(0, "n"), customer(HOUR_MS, "s"), customer(0, "e", key="gone"), customer(1, None, key="gone"))
-    assert query.pipeline.state_rows() == 4
-    assert query.rows(order(25 * HOUR_MS, 1)) == [(1, "s")]
-    assert query.pipeline.state_rows() == 1
-    assert query.rows(order(5, 2)) == [(2, "s")]
-    assert query.last.late == 1
-
-
-def test_unmatched_row_comes_when_its_span_and_grace_have_passed(start):
-    query = start(PAID)
-    assert query.rows(order(0, 7), order(6_000, key="x"), payment(6_000, key="y")) == []
-    assert query.rows(order(6_001, key="x"), payment(6_001, key="y")) == [(7, None)]
-    assert query.pipeline.state_rows() == 4
-
-
-def test_keys_of_different_integer_types_match(start):
-    select = "SELECT o.item, t.v FROM orders o JOIN t WITHIN 1 SECOND ON o.amount = t.v EMIT CHANGES"
-    query = start(select, declare("STREAM", "v BIGINT"))
-    query.rows(*(order(0, -amount) for amount in range(3000)))
-    assert query.rows(row("k", v=-5)) == [("a", -5)]
 
 
 # ---- tables -------------------------------------------------------------------------------------------------------

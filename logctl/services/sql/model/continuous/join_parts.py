@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple, Protocol
 
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
+
+
+def either_side(column: str, sides: Iterable[str]) -> str:
+    """Return the SQL for a column that is equal in all inputs, of which an outer join may lack some."""
+    values = (f'{side}."{column}"' for side in sides)
+    return f"coalesce({', '.join(values)})"
 
 
 class JoinOperand(NamedTuple):

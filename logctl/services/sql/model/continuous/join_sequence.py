@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from logctl.services.sql.model.continuous.inputs import ORDER_TYPE, QueryInput
-from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinStage, JoinTime
+from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinStage, JoinTime, either_side
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, StreamJoin
 from logctl.services.sql.model.continuous.step_tables import StepTables, converted
 from logctl.services.sql.model.continuous.stream_join import FormerWindowedJoin, WindowedJoin
@@ -60,8 +60,8 @@ def _with_comparable_keys(tables: StepTables, join: StreamJoin, left: JoinOperan
 
 def _with_window(key: SqlExpression, sides: Collection[str]) -> SqlExpression:
     """Windowed keys are equal only if their windows are."""
-    start, end = (", ".join(f'{side}."{bound}"' for side in sides) for bound in ("WINDOWSTART", "WINDOWEND"))
+    start, end = either_side("WINDOWSTART", sides), either_side("WINDOWEND", sides)
     return SqlExpression(
-        f"CASE WHEN ({key.sql}) IS NOT NULL THEN {{'k': {key.sql}, 's': coalesce({start}), 'e': coalesce({end})}} END",
+        f"CASE WHEN ({key.sql}) IS NOT NULL THEN {{'k': {key.sql}, 's': {start}, 'e': {end}}} END",
         f"STRUCT(k {key.type}, s BIGINT, e BIGINT)",
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from logctl.services.sql.model.continuous.inputs import QueryInput
+from logctl.services.sql.model.continuous.join_parts import either_side
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
 from logctl.services.sql.model.continuous.output import StepOutput
 from logctl.services.sql.model.continuous.plan import QueryPlan
@@ -17,7 +18,7 @@ class RowProjection:
         self._tables = tables
         self._where = plan.where
         self._output = output
-        self._window = "NULL::BIGINT" if plan.source.window_size_ms is None else 'l."WINDOWSTART"'
+        self._window = "NULL::BIGINT" if plan.source.window_size_ms is None else either_side("WINDOWSTART", plan.sides)
         self._passing: KeyedState | None = None
         if plan.source.kind == "TABLE" and plan.where is not None:
             self._passing = KeyedState(tables, "state_passing_keys", {"_key": source.key_type}, {})
