@@ -95,7 +95,7 @@ def replay(
     is_held = any(topic not in tables for topic, _ in derived)
     limit_ms = NO_TIME if checkpoint.watermark_ms is None or is_held else checkpoint.watermark_ms
     counts: Counter[TopicPartition] = Counter()
-    with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)) as reader:
+    with closing(ChunkReader(cluster, spans, with_headers=plan.reads_headers, timeout_s=TIMEOUT_S)) as reader:
         unfinished = set(spans)
         while unfinished:
             if lifetime.cancelled:

@@ -7,14 +7,16 @@ from collections.abc import Mapping, Sequence
 from sqlglot import exp
 
 from logctl.common.errors import UsageError
+from logctl.services.sql.model.continuous.output import passes_key_on
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow, side_name
+from logctl.services.sql.model.formats.rules import record_parts
 from logctl.services.sql.model.ksql.expressions import compile_condition, compile_expression
 from logctl.services.sql.model.ksql.joins import DAY_MS, JoinedKey, plan_joins, row_key_name, with_joined_key
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
 from logctl.services.sql.model.ksql.relations import check_key_type
-from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION, FormerRule, QueryRules
 from logctl.services.sql.model.ksql.scopes import GroupScope, NamedInput, RowScope
-from logctl.services.sql.model.ksql.select_list import OutputColumn, output_columns
+from logctl.services.sql.model.ksql.select_list import OutputColumn, output_columns, partitioned_items
 from logctl.services.sql.model.ksql.sinks import ResultKey, with_existing_sink, with_new_sink, with_push_sink
 from logctl.services.sql.model.ksql.statements import (
     CreateAsSelect,
@@ -46,7 +48,7 @@ def plan_query(
     else:
         items: Sequence[SelectItem] = select.items
         if select.partition_by:
-            items, keys = _plan_partitioning(select, rows)
+            items, keys = _plan_partitioning(select, rows, is_push=isinstance(statement, PushQuery))
         columns = output_columns(items, rows, rows, has_window_columns=isinstance(statement, PushQuery))
     if isinstance(statement, PushQuery):
         return with_push_sink(plan, columns, keys)
@@ -54,9 +56,23 @@ def plan_query(
         plan = with_new_sink(plan, columns, keys, statement)
     else:
         plan = with_existing_sink(plan, columns, _relation(relations, statement.name, select.position), select.position)
+    _note_former_bytes(plan, rows.rules)
     if joined_key is None or select.group_by or select.partition_by:
         return plan
     return with_joined_key(plan, joined_key, rows.rules)
+
+
+def _note_former_bytes(plan: QueryPlan, rules: QueryRules) -> None:
+    """Tell the rules how a result of version 1 is written. The encoder follows the version of the stored relation."""
+    key, value = record_parts(plan.sink._replace(version=FIRST_VERSION))
+    effects = {
+        FormerRule.KEY_OF_NULLS: passes_key_on(plan),
+        FormerRule.FEWER_QUOTES: any(part.columns and part.format == "DELIMITED" for part in (key, value)),
+        FormerRule.BARE_ROWVAL: value.is_unwrapped,
+    }
+    for rule, is_affected in effects.items():
+        if is_affected:
+            rules.keeps(rule)
 
 
 def _relation(relations: Mapping[str, SqlRelation], name: str, position: TextPosition) -> SqlRelation:
@@ -154,17 +170,16 @@ def _is_stream_key(group_by: Sequence[SqlExpression], rows: RowScope) -> bool:
     return source.relation.kind == "STREAM" and not joined and len(key) > 1 and key == [value.sql for value in group_by]
 
 
-def _plan_partitioning(select: SelectClauses, rows: RowScope) -> tuple[Sequence[SelectItem], list[ResultKey]]:
+def _plan_partitioning(
+    select: SelectClauses, rows: RowScope, *, is_push: bool
+) -> tuple[Sequence[SelectItem], list[ResultKey]]:
     """The items of the SELECT, and the new key. `*` includes the key's expressions. PARTITION BY NULL leaves no key."""
     if len(select.partition_by) == 1 and isinstance(select.partition_by[0].unnest(), exp.Null):
-        return select.items, []
+        return partitioned_items(select.items, rows, [], is_push=is_push), []
     values = _key_values(select.partition_by, rows, "PARTITION BY")
     pairs = list(zip(select.partition_by, values, strict=True))
     keys = [ResultKey((value.sql,), f"the PARTITION BY {_label(node)}") for node, value in pairs]
-    if not any(isinstance(item.expression, exp.Star) for item in select.items):
-        return select.items, keys
-    selected = {column.value.sql for column in output_columns(select.items, rows, rows, has_window_columns=False)}
-    return [*(SelectItem(node, None) for node, value in pairs if value.sql not in selected), *select.items], keys
+    return partitioned_items(select.items, rows, pairs, is_push=is_push), keys
 
 
 def _key_values(nodes: Sequence[exp.Expression], rows: RowScope, clause: str) -> list[SqlExpression]:

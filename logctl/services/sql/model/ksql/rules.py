@@ -36,6 +36,13 @@ class FormerRule(Enum):
     )
     JOIN_NULL_KEY = "A result without a row of the key column's input has a null key; a new query gives the join's key."
     JOIN_ROWKEY = "ROWKEY is the join's key although an input has such a column; a new query numbers the key: ROWKEY_1."
+    PARTITIONED_STAR = (
+        "With PARTITION BY, * has the former key first; in a new query that key follows the values, and a join adds "
+        "the ROWTIME, ROWPARTITION and ROWOFFSET of each input."
+    )
+    KEY_OF_NULLS = "A record without a key gets a key whose columns are null; in a new query it has no key."
+    FEWER_QUOTES = 'DELIMITED quotes only the fields that need it; a new query has ksqlDB\'s quotes, as in "-1".'
+    BARE_ROWVAL = "The only value column, ROWVAL, is written bare; a new query needs WRAP_SINGLE_VALUE=false for that."
 
 
 class QueryRules:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import count
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 from sqlglot import exp
 
@@ -13,7 +13,8 @@ from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.expression_parser import identifier
 from logctl.services.sql.model.ksql.expressions import NameScope, compile_expression
 from logctl.services.sql.model.ksql.refusals import position_of, refusal
-from logctl.services.sql.model.ksql.scopes import WINDOW_COLUMNS, NamedInput, RowScope
+from logctl.services.sql.model.ksql.rules import FormerRule
+from logctl.services.sql.model.ksql.scopes import PSEUDO_COLUMNS, WINDOW_COLUMNS, NamedInput, RowScope
 from logctl.services.sql.model.ksql.statements import SelectItem, TextPosition
 
 
@@ -40,6 +41,48 @@ def output_columns(
         name = item.alias or _natural_name(item.expression, rows) or next(generated)
         columns.append(OutputColumn(name, value, position_of(item.expression)))
     return columns
+
+
+def partitioned_items(
+    items: Sequence[SelectItem], rows: RowScope, keys: Sequence[tuple[exp.Expression, SqlExpression]], *, is_push: bool
+) -> list[SelectItem]:
+    """Return the items of a SELECT with PARTITION BY `keys`. There `*` gives the new key, also if that is no column,
+    and then each input's values and its former key."""
+    key_texts = [value.sql for _, value in keys]
+
+    def rank(item: SelectItem) -> int:
+        sql = compile_expression(item.expression, rows).sql
+        return key_texts.index(sql) if sql in key_texts else len(key_texts)
+
+    expanded: list[SelectItem] = []
+    for item in items:
+        if not item.expression.is_star or isinstance(item.expression, exp.Dot):
+            expanded.append(item)
+            continue
+        former, current = list(_expand(item, rows, rows, is_push)), sorted(_moved_star(item.expression, rows), key=rank)
+        names = [[each.alias for each in order if rank(each) == len(keys)] for order in (former, current)]
+        expanded += former if names[0] != names[1] and rows.rules.keeps(FormerRule.PARTITIONED_STAR) else current
+    if not any(isinstance(item.expression, exp.Star) for item in items):
+        return expanded
+    columns = output_columns(expanded, rows, rows, has_window_columns=False)
+    selected, taken = {column.value.sql for column in columns}, {column.name for column in columns}
+    generated = (name for number in count() if (name := f"KSQL_COL_{number}") not in taken)
+    added = [node for node, value in keys if value.sql not in selected]
+    is_reserved = [not is_push and isinstance(node, exp.Column) and node.name in PSEUDO_COLUMNS for node in added]
+    aliases = [next(generated) if needs_name else None for needs_name in is_reserved]
+    return [*map(SelectItem, added, aliases), *expanded]
+
+
+def _moved_star(star: exp.Expression, rows: RowScope) -> Iterator[SelectItem]:
+    is_join, is_whole = len(rows.inputs) > 1, isinstance(star, exp.Star)
+    for each in rows.inputs_of(cast(exp.Star, star)):
+        values, keys = (
+            [column.name for column in part] for part in (each.relation.value_columns, each.relation.key_columns)
+        )
+        for name in (*values, *(PSEUDO_COLUMNS if is_join and is_whole else ()), *keys):
+            yield SelectItem(_column(each, name, star), f"{each.alias}_{name}" if is_join else name)
+    if is_whole and rows.join_key is not None:
+        yield SelectItem(_column(None, rows.join_key_name, star), rows.join_key_name)
 
 
 def _natural_name(node: exp.Expression, rows: RowScope) -> str | None:
