@@ -166,7 +166,6 @@ _PAIRS = f"""WITH
     unpaid AS (SELECT * FROM o WHERE n NOT IN (SELECT o_n FROM pairs) AND open_until < {_WATERMARK}),
     unordered AS (SELECT * FROM p WHERE n NOT IN (SELECT p_n FROM pairs) AND open_until < {_WATERMARK})"""
 _LEFT_JOINED = "(SELECT item, paid, t FROM pairs UNION ALL SELECT item, NULL, t FROM unpaid)"
-_BY_OFFSET = "(SELECT amount FROM orders WHERE item = o.item AND amount IS NOT NULL ORDER BY seen {0}, p {0}, n {0})"
 _ORDERS, _CUSTOMERS = ("orders",), ("customers",)
 _WITH_TABLE, _TWO_STREAMS = ("orders", "customers"), ("orders", "payments")
 
@@ -201,21 +200,6 @@ CASES = {
         "SELECT customer, count(*), count(amount), total(amount), min(amount), max(amount), coalesce(avg(amount), 0) "
         "FROM orders WHERE item <> 'c' AND customer IS NOT NULL GROUP BY 1",
     ),
-    "by_offset": OracleCase(
-        "TABLE",
-        "SELECT item, EARLIEST_BY_OFFSET(amount) AS oldest, LATEST_BY_OFFSET(amount) AS newest FROM orders "
-        "GROUP BY item EMIT CHANGES",
-        _ORDERS,
-        ("oldest", "newest"),
-        f"SELECT item, {_BY_OFFSET.format('ASC')}, {_BY_OFFSET.format('DESC')} FROM orders o GROUP BY 1",
-    ),
-    "having": OracleCase(
-        "TABLE",
-        "SELECT customer, SUM(amount) AS total FROM orders GROUP BY customer HAVING AVG(amount) > 38 EMIT CHANGES",
-        _ORDERS,
-        ("total",),
-        "SELECT customer, sum(amount) FROM orders WHERE customer IS NOT NULL GROUP BY 1 HAVING avg(amount) > 38",
-    ),
     "retraction": OracleCase(
         "TABLE",
         "SELECT region, COUNT(*) AS n, SUM(credit) AS total, AVG(credit) AS mean FROM customers "
@@ -228,11 +212,11 @@ CASES = {
     ),
     "tumbling": OracleCase(
         "TABLE",
-        "SELECT item, COUNT(*) AS n, SUM(amount) AS total FROM orders "
+        "SELECT item, COUNT(*) AS n, SUM(amount) AS total, COUNT_DISTINCT(customer) AS buyers FROM orders "
         f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY item EMIT CHANGES",
         _ORDERS,
-        ("n", "total"),
-        f"SELECT item, w, count(*), total(amount) FROM {_windows(5000, 5000)} GROUP BY 1, 2",
+        ("n", "total", "buyers"),
+        f"SELECT item, w, count(*), total(amount), count(DISTINCT customer) FROM {_windows(5000, 5000)} GROUP BY 1, 2",
         is_windowed=True,
     ),
     "hopping": OracleCase(

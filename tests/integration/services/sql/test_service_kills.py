@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 from support.clusters.node import running_node
 from support.clusters.sql_service import PATIENCE_S, SQL_NODE_SETTINGS, SqlServiceProcess, SqlTopics
-from support.generators.sql_oracle import CASES, PARTITIONS, OracleEvent, declarations, random_events
+from support.generators.sql_cases import CASES
+from support.generators.sql_oracle import PARTITIONS, OracleEvent, declarations, random_events
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline

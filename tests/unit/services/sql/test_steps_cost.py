@@ -6,7 +6,8 @@ import json
 import duckdb
 import pytest
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
-from support.generators.sql_oracle import CASES, OracleEvent
+from support.generators.sql_cases import CASES
+from support.generators.sql_oracle import OracleEvent
 
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 
@@ -43,8 +44,16 @@ class ProfiledDatabase:
             self._add(child)
 
 
+def profiled_query(statement, folder):
+    plan = plan_of_text(statement)
+    query = SteppedQuery(plan, folder)
+    query.database = ProfiledDatabase()
+    query.pipeline = QueryPipeline(query.database, plan, None)
+    return query
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["aggregate", "retraction", "table_join", "left_stream_join"])
+@pytest.mark.parametrize("name", ["aggregate", "table_collecting", "table_join", "left_stream_join"])
 def test_small_step_scans_no_large_state(name, tmp_path):
     def events(keys, time_ms):
         value = {"item": "a", "amount": 1, "paid": 1, "region": "n", "credit": 50}
@@ -54,10 +63,7 @@ def test_small_step_scans_no_large_state(name, tmp_path):
             for key in range(keys)
         ]
 
-    plan = plan_of_text(CASES[name].create("result"))
-    query = SteppedQuery(plan, tmp_path)
-    query.database = ProfiledDatabase()
-    query.pipeline = QueryPipeline(query.database, plan, None)
+    query = profiled_query(CASES[name].create("result"), tmp_path)
     query.step(events(KEYS, 0))
     query.step(events(KEYS, 1000))
     query.step(events(3, 1250))
@@ -67,3 +73,30 @@ def test_small_step_scans_no_large_state(name, tmp_path):
     query.step(events(3, 500))
     assert query.records()
     assert query.database.scanned_rows < 100
+
+
+@pytest.mark.slow
+def test_small_step_reads_few_of_the_distinct_values_of_a_group(tmp_path):
+    def orders(amounts):
+        return [OracleEvent("orders", 0, 0, "k", {"item": "a", "amount": amount}) for amount in amounts]
+
+    bounded = "TOPK(amount, 2), TOPKDISTINCT(amount, 2), LATEST_BY_OFFSET(amount, 2), ATTR(amount), STDDEV_SAMP(amount)"
+    select = f"SELECT item, COUNT_DISTINCT(amount), {bounded} FROM orders GROUP BY item EMIT CHANGES"
+    query = profiled_query(select, tmp_path)
+    query.step(orders(range(KEYS)))
+
+    query.database.scanned_rows = 0
+    assert query.rows(*orders([7, KEYS, KEYS]))[0][:2] == ("a", KEYS + 1)
+    assert query.database.scanned_rows < 100
+    assert len(str(query.database.execute("FROM state_groups").fetchall())) < 1000
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["collecting", "table_collecting"])
+def test_large_group_is_merged_within_the_default_memory(name, tmp_path):
+    """A merge that copies a group's list for each of its elements needs gigabytes."""
+    [topic] = CASES[name].topics
+    query = SteppedQuery(plan_of_text(CASES[name].create("result")), tmp_path)
+    for _ in range(2):
+        values = ({"customer": "c", "region": "n", "amount": 50 * key, "credit": 50 * key} for key in range(KEYS))
+        assert len(query.rows(*(OracleEvent(topic, 0, 0, f"k{key}", value) for key, value in enumerate(values)))) == 1

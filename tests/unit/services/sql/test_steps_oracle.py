@@ -5,7 +5,8 @@ from itertools import pairwise
 
 import pytest
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
-from support.generators.sql_oracle import CASES, PARTITIONS, random_events
+from support.generators.sql_cases import CASES
+from support.generators.sql_oracle import PARTITIONS, random_events
 
 from logctl.services.sql.model.continuous import keyed_state
 
@@ -57,7 +58,7 @@ def test_step_size_changes_neither_result_nor_late_count(name, tmp_path):
     assert len(late_counts) == 1
 
 
-STATEFUL = ["table_filter", "by_offset", "retraction", "emit_final", "table_join_window", "stream_join_window"]
+STATEFUL = ["table_filter", "collecting", "table_collecting", "emit_final", "table_join_window", "stream_join_window"]
 
 
 @pytest.mark.slow

@@ -1,7 +1,10 @@
 """The state of each aggregate function: columns that rows are added to, and for tables also subtracted from.
 
 Any number of states merge into one, in any order, so neither the size of the steps nor the merging of sessions changes
-a result. For that, a value whose position matters is stored with its row's `_order`."""
+a result. For that, a value whose position matters is stored with its row's `_order`.
+
+Merges use list functions only. A subquery over a list, or a slice of a list inside a lambda, can copy the whole list
+for each of its elements."""
 
 from __future__ import annotations
 
@@ -16,19 +19,17 @@ from logctl.services.sql.model.ksql.type_rules import is_nested, struct_fields
 _MAX_SUMMED_DIGITS: Final = 26
 # As a fixed-point number, a double below _FIXED_POINT has this many bits on either side of the point.
 _FIXED_POINT: Final = f"{float(1 << 80)!r}::DOUBLE"
-_ENTRIES: Final = "unnest(flatten(list({0}))) AS entries(e)"
+_ENTRIES: Final = "flatten(list({0}))"
 _MOMENTS: Final = {
-    "n": "sum(e.n)",
-    "x": "any_value(center.x)",
-    "y": "any_value(center.y)",
-    "sx": "sum(e.sx + e.n * dx)",
-    "sy": "sum(e.sy + e.n * dy)",
-    "sxx": "sum(e.sxx + 2 * dx * e.sx + e.n * dx * dx)",
-    "syy": "sum(e.syy + 2 * dy * e.sy + e.n * dy * dy)",
-    "sxy": "sum(e.sxy + dx * e.sy + dy * e.sx + e.n * dx * dy)",
+    "n": "_p.n",
+    "sx": "_p.sx + _p.n * {dx}",
+    "sy": "_p.sy + _p.n * {dy}",
+    "sxx": "_p.sxx + 2 * {dx} * _p.sx + _p.n * {dx} * {dx}",
+    "syy": "_p.syy + 2 * {dy} * _p.sy + _p.n * {dy} * {dy}",
+    "sxy": "_p.sxy + {dx} * _p.sy + {dy} * _p.sx + _p.n * {dx} * {dy}",
 }
-"""The count, a center (x, y), and the sums of the distances from the center and of their products. Each with its
-merge over the parts `e`, whose centers are `dx` and `dy` away from the common center."""
+"""The count, and the sums of the values' distances from a center (x, y) and of the products of these distances. Each
+with the share of a part `_p`, whose center is `dx` and `dy` away from the common center."""
 
 
 class StateColumn(NamedTuple):
@@ -76,6 +77,11 @@ def accumulator(call: AggregateCall, value: str, order_type: str, *, retracts: b
     keeps_nulls = call.keeps_nulls or call.function in ("COLLECT_LIST", "COLLECT_SET", "HISTOGRAM", "ATTR")
     is_given = "_sign <> 0" if keeps_nulls else f"{value} IS NOT NULL"
     return _ACCUMULATORS[call.function](call, _Argument(value, call.argument.type, order_type, retracts, is_given))
+
+
+def _let(name: str, value: str, expression: str) -> str:
+    """Return `expression`, in which `name` stands for `value`."""
+    return f"list_transform([{value}], lambda {name}: {expression})[1]"
 
 
 # -- numbers -----------------------------------------------------------------------------------------------------------
@@ -142,14 +148,16 @@ def _moments(call: AggregateCall, value: _Argument) -> Accumulator:
     """The center is one of the values: sums of plain squares would lose the spread of large, close values."""
     x, y = (f"{value.name}.x", f"{value.name}.y") if call.function == "CORRELATION" else (value.name, value.name)
     name = f"{value.name}_moments"
-    fields = dict.fromkeys(_MOMENTS, "0") | {"n": "_sign", "x": x, "y": y}
+    fields = {"x": x, "y": y} | dict.fromkeys(_MOMENTS, "0") | {"n": "_sign"}
     of_row = ", ".join(f"{field} := {sql}::DOUBLE" for field, sql in fields.items())
-    merge = f"""(SELECT struct_pack({", ".join(f"{field} := {sql}" for field, sql in _MOMENTS.items())})
-        FROM (SELECT *, e.x - center.x AS dx, e.y - center.y AS dy
-            FROM (SELECT e, arg_max(e, abs(e.n)) OVER () AS center FROM unnest(list({{0}})) AS parts(e))))"""
+    sums = ", ".join(
+        f"{field} := list_sum(list_transform(_m.parts, lambda _p: {share}))" for field, share in _MOMENTS.items()
+    ).format(dx="(_p.x - _m.x)", dy="(_p.y - _m.y)")
+    center = ", ".join(f"{axis} := arg_max(({{0}}).{axis}, abs(({{0}}).n))" for axis in "xy")
+    merge = _let("_m", f"struct_pack(parts := list({{0}}), {center})", f"struct_pack(x := _m.x, y := _m.y, {sums})")
     column = StateColumn(
         name,
-        f"STRUCT({', '.join(f'{field} DOUBLE' for field in _MOMENTS)})",
+        f"STRUCT({', '.join(f'{field} DOUBLE' for field in fields)})",
         f"CASE WHEN {x} IS NOT NULL AND {y} IS NOT NULL THEN struct_pack({of_row}) END",
         merge,
         # Rounding errors end when the last value is retracted.
@@ -186,7 +194,7 @@ def _by_offset(call: AggregateCall, value: _Argument) -> Accumulator:
     is_earliest = call.function == "EARLIEST_BY_OFFSET"
     if call.limit is not None:
         kept = f"[:{call.limit}]" if is_earliest else f"[-{call.limit}:]"
-        return _ordered_values(value, f"list_sort(flatten(list({{0}}))){kept}")
+        return _ordered_values(value, f"list_sort({_ENTRIES}){kept}")
     chosen = StateColumn(
         f"{value.name}_chosen",
         f"STRUCT(o {value.order_type}, v {value.type})",
@@ -215,22 +223,34 @@ def _ordered_values(value: _Argument, merge: str) -> Accumulator:
     return _values_of(_entries(value, {"o": (value.order_type, "_order"), "v": (value.type, value.name)}, merge))
 
 
-def _distinct_values(value: _Argument, order: str = "e.v", limit: int | None = None) -> StateColumn:
-    merge = f"(SELECT list(e ORDER BY {order})[:{limit or ''}] FROM (SELECT DISTINCT e FROM {_ENTRIES}))"
+def _starts_run(*fields: str) -> str:
+    """Return whether the element `_i` of the sorted list `_s` differs from the element before it in these fields."""
+    return " OR ".join(["_i = 1", *(f"_s[_i].{field} IS DISTINCT FROM _s[_i - 1].{field}" for field in fields)])
+
+
+def _first_of_each_value(entries: str) -> str:
+    """`entries`: structs that are sorted by their value `v`."""
+    return _let("_s", entries, f"list_filter(_s, lambda _e, _i: {_starts_run('v')})")
+
+
+def _distinct_values(value: _Argument, limit: int | None = None) -> StateColumn:
+    merge = f"{_first_of_each_value(f'list_sort({_ENTRIES})')}[:{limit or ''}]"
     return _entries(value, {"v": (value.type, value.name)}, merge)
 
 
 def _counted(value: _Argument, fields: dict[str, tuple[str, str]]) -> StateColumn:
     """Return the distinct entries in their order, each with the number `n` of its rows."""
-    selected, named = (", ".join(form.format(field) for field in fields) for form in ("e.{0} AS {0}", "{0} := {0}"))
-    merge = f"""(SELECT list(struct_pack({named}, n := n) ORDER BY {", ".join(fields)})
-        FROM (SELECT {selected}, sum(e.n) AS n FROM {_ENTRIES} GROUP BY {", ".join(fields)}) WHERE n <> 0)"""
+    starts = f"list_filter(range(1, len(_s) + 1), lambda _i: {_starts_run(*fields)})"
+    runs = _let("_b", starts, "list_zip(_b, list_append(_b[2:], len(_s) + 1), true)")
+    total = "list_sum(list_transform(range(_r[1], _r[2]), lambda _i: _s[_i].n))"
+    summed = f"list_transform({runs}, lambda _r: struct_update(_s[_r[1]], n := {total}))"
+    merge = _let("_s", f"list_sort({_ENTRIES})", f"list_filter({summed}, lambda _e: _e.n <> 0)")
     return _entries(value, {**fields, "n": ("BIGINT", "_sign")}, merge)
 
 
 def _collect_list(call: AggregateCall, value: _Argument) -> Accumulator:
     if not value.retracts:
-        return _ordered_values(value, "list_sort(flatten(list({0})))")
+        return _ordered_values(value, f"list_sort({_ENTRIES})")
     # Rows of a join can share their order.
     column = _counted(value, {"o": (value.order_type, "_order"), "v": (value.type, value.name)})
     repeated = "list_transform(range(_e.n), lambda _i: _e.v)"
@@ -238,8 +258,9 @@ def _collect_list(call: AggregateCall, value: _Argument) -> Accumulator:
 
 
 def _collect_set(call: AggregateCall, value: _Argument) -> Accumulator:
-    firsts = f"SELECT min(e.o) AS o, e.v AS v FROM {_ENTRIES} GROUP BY v"
-    return _ordered_values(value, f"(SELECT list(struct_pack(o := o, v := v) ORDER BY o, v) FROM ({firsts}))")
+    by_value = f"list_sort(list_transform({_ENTRIES}, lambda _e: struct_pack(v := _e.v, o := _e.o)))"
+    firsts = f"list_transform({_first_of_each_value(by_value)}, lambda _e: struct_pack(o := _e.o, v := _e.v))"
+    return _ordered_values(value, f"list_sort({firsts})")
 
 
 def _count_distinct(call: AggregateCall, value: _Argument) -> Accumulator:
@@ -250,13 +271,15 @@ def _count_distinct(call: AggregateCall, value: _Argument) -> Accumulator:
 
 def _top(call: AggregateCall, value: _Argument) -> Accumulator:
     """Of equal values, the earlier row comes first."""
-    if call.function == "TOPKDISTINCT":
-        return _values_of(_distinct_values(value, f"{_sort_key('e.v', value.type)} DESC", call.limit))
     field = ".sort_col" if is_nested(value.type) else ""
-    sort_type = struct_fields(value.type)["sort_col"] if field else value.type
-    ranked = f"list(e ORDER BY {_sort_key(f'e.v{field}', sort_type)} DESC, e.o, e.v)[:{call.limit}]"
-    value = value._replace(is_given=f"{value.name}{field} IS NOT NULL")
-    return _ordered_values(value, f"(SELECT {ranked} FROM {_ENTRIES})")
+    key = _sort_key(f"_e.v{field}", struct_fields(value.type)["sort_col"] if field else value.type)
+    is_distinct = call.function == "TOPKDISTINCT"
+    entries = _first_of_each_value(f"list_sort({_ENTRIES})") if is_distinct else f"list_sort({_ENTRIES})"
+    ranked = f"list_sort(list_transform({entries}, lambda _e, _i: struct_pack(k := {key}, i := -_i, e := _e)), 'DESC')"
+    merge = f"list_transform({ranked}[:{call.limit}], lambda _r: _r.e)"
+    if is_distinct:
+        return _values_of(_entries(value, {"v": (value.type, value.name)}, merge))
+    return _ordered_values(value._replace(is_given=f"{value.name}{field} IS NOT NULL"), merge)
 
 
 def _histogram(call: AggregateCall, value: _Argument) -> Accumulator:
