@@ -6,7 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final
 
+from logctl.services.sql.model.continuous.plan import TABLE_AGGREGATES
+from logctl.services.sql.model.flink.known_parts import TRANSLATED_VALUES
 from logctl.services.sql.model.flink.ksql_expressions import TRANSLATED_FUNCTIONS
+from logctl.services.sql.model.ksql.aggregate_functions import AGGREGATE_FORMS
 from logctl.services.sql.model.ksql.functions import FUNCTIONS
 from logctl.services.sql.model.ksql.signatures import FunctionForm
 from logctl.services.sql.model.ksql.text_functions import TEXT_FUNCTIONS
@@ -14,6 +17,7 @@ from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
 from logctl.services.sql.model.ksql.type_rules import ksql_type_name
 
 _DERIVED_TYPES: Final = {"{first}": "the argument's type", "{element}": "an element", "{element}[]": "`ARRAY`"}
+_AGGREGATE_RESULTS: Final = {"{value}": "the argument's type", "{value}[]": "`ARRAY`", "{sum}": "a number"}
 
 
 def functions() -> str:
@@ -22,7 +26,26 @@ def functions() -> str:
         "Strings": TEXT_FUNCTIONS.keys(),
         "Dates and times": TIME_FUNCTIONS.keys(),
     }
-    return "\n".join(_table(subject, names) for subject, names in subjects.items())
+    return "\n".join([_aggregates(), *(_table(subject, names) for subject, names in subjects.items())])
+
+
+def _aggregates() -> str:
+    """A function has a row for each kind of result."""
+    rows: dict[str, list[str]] = defaultdict(list)
+    for name, forms in sorted(AGGREGATE_FORMS.items()):
+        results = {form: _AGGREGATE_RESULTS.get(form.result) or f"`{ksql_type_name(form.result)}`" for form in forms}
+        results |= {form: "`ARRAY<STRUCT<sort_col, col0, ...>>`" for form in forms if "..." in form.parameters}
+        for result in dict.fromkeys(results.values()):
+            alike = [form.parameters.split() for form in forms if results[form] == result]
+            arguments = " or ".join(f"`({', '.join(parameters)})`" for parameters in alike)
+            on_flink = "no"
+            if name in TRANSLATED_VALUES["AggregateCall.function"][1] and "N" not in alike[0]:
+                on_flink = "ignoring nulls" if "IGNORE_NULLS" in arguments else "yes"
+            arguments += " or `(*)`" if name == "COUNT" else ""
+            over_tables = "yes" if name in TABLE_AGGREGATES else "no"
+            rows[f"{arguments} | {result} | {over_tables} | {on_flink}"].append(f"`{name}`")
+    lines = [f"| {', '.join(names)} | {cells} |\n" for cells, names in rows.items()]
+    return "| Aggregates | Arguments | Result | Over tables | On Flink |\n" + "| --- " * 5 + "|\n" + "".join(lines)
 
 
 def _table(subject: str, names: Iterable[str]) -> str:

@@ -200,6 +200,7 @@ def test_first_version_of_other_aggregates_is_a_current_plan():
         ("TOPK(n, n)", "s", "N is a constant"),
         ("TOPKDISTINCT(n, 0)", "s", "above 0"),
         ("LATEST_BY_OFFSET(n, n > 1)", "s", "TRUE or FALSE"),
+        ("COUNT(DISTINCT n)", "s", "COUNT_DISTINCT"),
         ("COLLECT_LIST(MAX(n))", "s", "MAX is not allowed"),
         ("COUNT_DISTINCT(n)", "t", "COUNT_DISTINCT over a table"),
         ("COLLECT_SET(n)", "t", "COLLECT_LIST"),

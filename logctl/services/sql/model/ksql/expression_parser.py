@@ -120,7 +120,7 @@ class ExpressionParser(TokenCursor):
         if self.word() in ("SELECT", "EXISTS") and "SELECT" in (self.word(), self.word(2)):
             self.fail("A subquery is not supported.", "Define the subquery separately with CREATE ... AS SELECT.")
         if self.word() == "DISTINCT":
-            self.fail("DISTINCT is not supported.", "To get distinct values, use GROUP BY.")
+            self.fail("DISTINCT is not supported.", "Use GROUP BY, COUNT_DISTINCT or COLLECT_SET.")
         if self.word() in ("INTERVAL", *type_rules.TIME_TYPES) and self._next.token_type == TokenType.STRING:
             self.fail(
                 f"A literal of the form {self.word()} '...' is not supported.",

@@ -15,7 +15,7 @@ from logctl.services.sql.model.ksql.bytes_functions import BYTES_FUNCTIONS
 from logctl.services.sql.model.ksql.casts import widened
 from logctl.services.sql.model.ksql.expression_parser import LAMBDA_FUNCTIONS
 from logctl.services.sql.model.ksql.json_functions import JSON_FUNCTIONS
-from logctl.services.sql.model.ksql.refusals import ADHOC_HINT, refusal, spelling_hint
+from logctl.services.sql.model.ksql.refusals import refusal, spelling_hint
 from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 from logctl.services.sql.model.ksql.signatures import chosen
@@ -24,10 +24,6 @@ from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
 from logctl.services.sql.model.ksql.type_rules import decimal_digits, decimal_type, family, ksql_type_name
 
 AGGREGATES: Final[tuple[str, ...]] = get_args(AggregateFunction)
-_UNSUPPORTED_AGGREGATES: Final = frozenset(
-    {"COLLECT_LIST", "COLLECT_SET", "COUNT_DISTINCT", "HISTOGRAM", "TOPK", "TOPKDISTINCT", "CORRELATION", "SUM_LIST"}
-    | {"STDDEV_SAMP", "STDDEV_SAMPLE"}
-)
 _NOT_DETERMINISTIC: Final = frozenset({"RANDOM", "UUID", "NOW", "UNIX_TIMESTAMP", "UNIX_DATE", "CURRENT_TIMESTAMP"})
 _KSQL_NAMES: Final = {"UPPER": "UCASE", "LOWER": "LCASE", "LENGTH": "LEN", "STRFTIME": "FORMAT_TIMESTAMP"}
 _EARTH_RADIUS: Final = {
@@ -61,9 +57,6 @@ def call_function(
     if name in _NOT_DETERMINISTIC and not (name in FUNCTIONS and node.expressions):
         message = f"{name}() is not deterministic: a replay of the same records would give another result."
         raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
-    if name in _UNSUPPORTED_AGGREGATES:
-        hint = f"In a continuous query, the supported aggregates are {', '.join(AGGREGATES)}. {ADHOC_HINT}"
-        raise refusal(node, f"The aggregate function {name} is not supported.", hint)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
         hint = "To turn an array into rows, use unnest() in a SELECT without EMIT."
         raise refusal(node, f"The table function {name} is not supported.", hint)
