@@ -40,7 +40,7 @@ class ClusterSqlNames:
 
         declared = {relation.name: relation for relation in self._declared()}
         if (relation := declared.get(name) or declared.get(name.upper())) is not None:
-            window = ("WINDOWSTART", "WINDOWEND") if relation.window_size_ms is not None else ()
+            window = ("WINDOWSTART", "WINDOWEND") if relation.is_windowed else ()
             own = [(column.name, column.type) for column in relation.columns]
             return [*own, *((column, "BIGINT") for column in ("ROWTIME", *window))]
         if name not in self.topics():

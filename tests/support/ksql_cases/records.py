@@ -137,12 +137,17 @@ def encode_record(record, relation, registry):
     ) as error:
         raise AdapterGap(f"{type(error).__name__}: {error}") from None
     if "window" in record and key is not None:
+        if record["window"]["type"].upper() == "SESSION":
+            key += struct.pack(">q", record["window"]["end"])
         key += struct.pack(">q", record["window"]["start"])
     return key, value, record.get("timestamp", 0)
 
 
 def decode_record(key, value, time_ms, relation, registry):
     out = {"timestamp": time_ms}
-    if relation.window_size_ms is not None and key is not None:
+    if relation.has_sessions and key is not None:
+        end, start = struct.unpack(">qq", key[-16:])
+        key, out["window"] = key[:-16], {"start": start, "end": end, "type": "session"}
+    elif relation.is_windowed and key is not None:
         key, out["window"] = key[:-8], {"start": struct.unpack(">q", key[-8:])[0]}
     return out | {"key": decode(key, relation, "key", registry), "value": decode(value, relation, "value", registry)}

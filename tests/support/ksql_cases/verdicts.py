@@ -28,10 +28,14 @@ def same(actual, wanted):
     return isinstance(actual, int | Decimal) and actual == wanted
 
 
+def window_of(record):
+    """What a key holds of its window: the start, and of a session also the end."""
+    window = record.get("window", {})
+    return [window.get("start"), window["end"] if window.get("type", "").upper() == "SESSION" else None]
+
+
 def same_key(actual, wanted):
-    return same(actual["key"], wanted.get("key")) and actual.get("window", {}).get("start") == wanted.get(
-        "window", {}
-    ).get("start")
+    return same(actual["key"], wanted.get("key")) and window_of(actual) == window_of(wanted)
 
 
 def same_records(actual, wanted, *, times):
@@ -54,7 +58,7 @@ def same_set(actual, wanted):
 
 
 def last_values(records):
-    last = {dumps([r.get("key"), r.get("window", {}).get("start")]): r for r in records}
+    last = {dumps([r.get("key"), window_of(r)]): r for r in records}
     return [r for r in last.values() if r["value"] is not None]
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Final, NamedTuple, cast
+from typing import Any, NamedTuple, cast
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
@@ -39,6 +39,7 @@ from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.admin.query_reads import UNASSIGNED, query_conditions
 from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights
 from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.admin.topic_settings import result_settings, retention_difference, topic_settings
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, replanned
@@ -49,7 +50,6 @@ from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect
-_INHERITED_SETTINGS: Final = ("retention.ms", "max.message.bytes")
 
 
 class CreateStatement(NamedTuple):
@@ -149,7 +149,10 @@ class _DefinitionDraft:
                 self._refuse_missing_topic(relation.topic)
             new_queries.refuse_reserved_topic(self._session, relation.topic, None)
             self._new_topics[relation.topic] = CreateTopic(
-                relation.topic, statement.properties.partitions, statement.properties.replicas, _settings(relation)
+                relation.topic,
+                statement.properties.partitions,
+                statement.properties.replicas,
+                topic_settings(relation, statement.properties.retention_ms),
             )
         self._commit(relation)
 
@@ -205,7 +208,9 @@ class _DefinitionDraft:
             self._warnings.append(f"the statement is skipped: {label(existing)} exists with a different definition")
         elif (shape := self._shape(existing.topic)) is None:
             self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
-        elif difference := _difference(existing.topic, shape, statement.properties):
+        elif difference := _difference(existing.topic, shape, statement.properties) or self._other_retention(
+            existing, statement.properties
+        ):
             self._warnings.append(difference)
 
     def _commit(self, relation: SqlRelation | None, query: QueryDefinition | None = None) -> None:
@@ -320,10 +325,7 @@ class _DefinitionDraft:
                 self._warn_about_used_topic(plan.sink, new_queries.existing_topic(self._session, name))
             return
         partitions, replicas = self._shape(source) or (None, None)
-        settings = _settings(plan.sink) | {"message.timestamp.type": "CreateTime"}
-        for setting, value in self._settings_of(source).items():
-            if setting in _INHERITED_SETTINGS and (plan.sink.kind == "STREAM" or setting != "retention.ms"):
-                settings[setting] = value
+        settings = result_settings(plan.sink, properties.retention_ms, self._settings_of(source))
         brokers = len(self._session.cluster.brokers)
         if properties.replicas is None and replicas is not None and replicas > brokers:
             self._warnings.append(
@@ -356,7 +358,15 @@ class _DefinitionDraft:
         if shape is not None and (difference := _difference(relation.topic, shape, properties)):
             hint = "remove PARTITIONS and REPLICAS from the CREATE statement, or name another topic in KAFKA_TOPIC"
             raise OperationFailed(difference, hint)
+        if shape is not None and (difference := self._other_retention(relation, properties)):
+            hint = "change the topic with `logctl topic alter`, or remove RETENTION_MS from the CREATE statement"
+            raise OperationFailed(difference, hint)
         return shape is not None
+
+    def _other_retention(self, relation: SqlRelation, properties: WithProperties) -> str:
+        if properties.retention_ms is None:
+            return ""
+        return retention_difference(relation, properties.retention_ms, self._settings_of(relation.topic))
 
     def _refuse_missing_topic(self, name: str) -> None:
         try:
@@ -370,15 +380,14 @@ class _DefinitionDraft:
         partitions = [(topic.name, partition.number) for partition in topic.partitions]
         if any(end > first for first, end in ranges(session.cluster, partitions, False, session.deadline).values()):
             self._warnings.append(f"topic {topic.name} already holds records, which will become part of {label(sink)}")
-        if sink.kind == "TABLE" and self._settings_of(topic.name).get("cleanup.policy") != "compact":
+        if sink.window_retention_ms is not None:
+            self._warnings.append(
+                f"topic {topic.name} keeps its own settings, so RETENTION limits only what pull queries return"
+            )
+        elif sink.kind == "TABLE" and self._settings_of(topic.name).get("cleanup.policy") != "compact":
             self._warnings.append(
                 f"topic {topic.name} does not set cleanup.policy=compact, so retention may delete rows of {label(sink)}"
             )
-
-
-def _settings(relation: SqlRelation) -> dict[str, str]:
-    """Also a table of windows is only compacted: retention would delete the results for old records at once."""
-    return {"cleanup.policy": "compact" if relation.kind == "TABLE" else "delete"}
 
 
 def _difference(topic: str, shape: Sequence[int | None], properties: WithProperties) -> str:

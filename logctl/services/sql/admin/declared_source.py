@@ -59,7 +59,7 @@ class DeclaredSource:
         self._decoder = RowDecoder(relation, reads.schemas if uses_registry else None, mask)
         named = {name.upper() for name in syntax.names}
         self._columns = [column.name for column in relation.key_columns]
-        self._columns += ["WINDOWSTART", "WINDOWEND"] if relation.window_size_ms is not None else []
+        self._columns += ["WINDOWSTART", "WINDOWEND"] if relation.is_windowed else []
         self._key_names = ", ".join(map(quote_name, self._columns))
         self._identity = "_key" if reads.has_masks or not relation.key_columns else self._key_names
         """What identifies a table's row. With masks, `_key` stands in for the key columns."""
@@ -74,7 +74,8 @@ class DeclaredSource:
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
         self._spans = self._reads.spans(self._topic, ReadBounds())
         self._reads.note_open_transactions(self._topic, ReadBounds())
-        if not self._reads.has_masks:  # the condition is on the masked key
+        # With masks, the condition is on the masked key. The retention depends on the windows of all keys.
+        if not self._reads.has_masks and self._relation.window_retention_ms is None:
             self._keys = wanted_keys(database, self._relation, self._table)
 
     def plan(self, stream: str) -> SourcePlan:
@@ -87,6 +88,9 @@ class DeclaredSource:
                 f"QUALIFY rank() OVER (PARTITION BY {self._identity}, ROWPARTITION ORDER BY ROWOFFSET DESC) = 1) "
                 f"QUALIFY rank() OVER (PARTITION BY {self._identity} ORDER BY ROWTIME DESC, ROWPARTITION DESC) = 1)"
             )
+        if (retention_ms := self._relation.window_retention_ms) is not None:
+            bound = "WINDOWEND" if self._relation.has_sessions else "WINDOWSTART"
+            rows = f"(FROM {rows} QUALIFY {bound} > max({bound}) OVER () - {retention_ms})"
         select = f"SELECT {', '.join(map(quote_name, self._columns))} FROM {rows} WHERE NOT _is_tombstone"
         return SourcePlan(TableFeed(schema, self._scan), select, offset_count(self._spans))
 

@@ -66,7 +66,7 @@ class InsertRows(NamedTuple):
             "INSERT INTO ... VALUES writes to the table, and may overwrite them"
             for query in computed
         ]
-        if relation.key_columns and relation.window_size_ms is None:  # a window's start is not hashed with its key
+        if relation.key_columns and not relation.is_windowed:  # a window's start is not hashed with its key
             option = "logctl record produce --partitioner "
             warnings += filter(None, [placement_warning(session.cluster, relation.topic, DEFAULT_PARTITIONER, option)])
             session.deadline.renew()

@@ -110,7 +110,7 @@ class _RecordTexts:
 
     def __init__(self, decoder: PayloadDecoder, relation: SqlRelation | None) -> None:
         self._decoder = decoder
-        self._window_bytes = WINDOW_BYTES if relation and relation.window_size_ms is not None else 0
+        self._window_bytes = relation.window_bytes if relation else 0
         self._key_type = self._value_type = ""
         if relation and relation.key_format == "KAFKA" and relation.key_columns:
             self._key_type = relation.key_columns[0].type

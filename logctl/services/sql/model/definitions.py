@@ -224,6 +224,8 @@ def relation_from(document: Any) -> SqlRelation:
             HeaderColumn(_field(column, "name", str), _optional(column, "header", str))
             for column in _optional(document, "header_columns", list) or ()
         ),
+        has_sessions=_optional(document, "has_sessions", bool) or False,
+        window_retention_ms=_optional(document, "window_retention_ms", int),
         is_source=_optional(document, "is_source", bool) or False,
         version=_optional(document, "version", int) or FIRST_VERSION,
     )

@@ -102,7 +102,7 @@ def test_expressions_after_grouping_name_groups_aggregates_and_the_window():
 )
 def test_a_window_has_its_size_advance_and_grace(window, emit, expected):
     planned = plan(f"{COUNTED} WINDOW {window} GROUP BY page EMIT {emit}")
-    assert (planned.window, planned.emit_final) == (expected, emit == "FINAL")
+    assert (planned.window[:3], planned.emit_final) == (expected, emit == "FINAL")
 
 
 @pytest.mark.parametrize(
@@ -154,14 +154,12 @@ def test_insert_into_matches_columns_by_name_and_widens_numbers():
         (f"{COUNTED} GROUP BY page HAVING COUNT(DISTINCT shop) > 1", "DISTINCT is not"),
         (f"{COUNTED} GROUP BY page HAVING COUNT(*) FILTER (WHERE true) > 1", "FILTER after"),
         (f"{COUNTED} GROUP BY page WINDOW TUMBLING (SIZE 1 DAY)", "WINDOW is misplaced"),
-        (f"{COUNTED} WINDOW SESSION (1 MINUTE) GROUP BY page", "WINDOW SESSION is not"),
-        (f"{COUNTED} WINDOW TUMBLING (SIZE 1 DAY, RETENTION 7 DAYS) GROUP BY page", "RETENTION in a window"),
         (f"{COUNTED} WINDOW TUMBLING (SIZE 0 DAYS) GROUP BY page", "above zero"),
         (f"{COUNTED} WINDOW TUMBLING (SIZE 1 WEEK) GROUP BY page", "found WEEK"),
         (f"{COUNTED} WINDOW HOPPING (SIZE 1 DAY, ADVANCE BY 1 SECOND) GROUP BY page", "more than 10000 windows"),
         ("SELECT MAX(credit) FROM customers GROUP BY region", "MAX over a table"),
         ("SELECT COUNT(*) FROM customers WINDOW TUMBLING (SIZE 1 DAY) GROUP BY id", "WINDOW needs a stream"),
-        ("SELECT SUM(n) FROM hourly GROUP BY page", "windowed keys"),
+        (f"{COUNTED} WINDOW TUMBLING (SIZE 1 HOUR, RETENTION 2 HOURS) GROUP BY page", "RETENTION must be"),
         (f"SELECT id FROM {PAID}", "P.ID or C.ID"),
         (f"SELECT * FROM {PAID} AND credit > 1", "one equality"),
         ("SELECT * FROM clicks RIGHT JOIN customers ON page = id", "RIGHT JOIN of a stream with a table"),

@@ -76,7 +76,7 @@ def test_a_statement_is_parsed(text, expected):
         (f"CREATE STREAM s (a INT) WITH ({JSON}, kafka_topic='u')", "given twice"),
         (f"CREATE STREAM s (a INT) WITH ({JSON}, FORMAT='JSON')", "FORMAT sets both"),
         (f"CREATE STREAM s (a INT) WITH ({JSON}, PARTITIONS=0)", "from 1 to"),
-        (f"CREATE STREAM s (a INT) WITH ({JSON}, WINDOW_TYPE='SESSION')", "'SESSION' is not"),
+        (f"CREATE STREAM s (a INT) WITH ({JSON}, WINDOW_TYPE='SESSION', WINDOW_SIZE='1 DAY')", "for sessions"),
         (f"CREATE STREAM s (a INT) WITH ({JSON}, WINDOW_TYPE='HOPPING')", "together"),
         (f"CREATE STREAM s (a INT) WITH ({JSON}, WINDOW_TYPE='HOPPING', WINDOW_SIZE='5')", "not a duration"),
         ("CREATE STREAM s (a FLOAT)", "Expected a type, but found FLOAT"),

@@ -33,14 +33,12 @@ class GroupAggregation:
             StateColumn("_is_in_result", "BOOLEAN", "false", "bool_or({0})"),
         ]
         keys = {name: value.type for name, value in self._groups.items()}
-        closing = None
         if plan.window is not None:
-            keys["_window_ms"] = "BIGINT"
-            closing = f"_window_ms + {plan.window.size_ms + plan.window.grace_ms}"
-            self._columns.append(StateColumn("_expires_ms", "BIGINT", closing, "max({0})"))
+            keys[self._add_window(plan.window)] = "BIGINT"
         self._keys = list(keys)
         self._distinct: list[DistinctValues] = []
-        self._add_aggregates(keys, closing, order_type)
+        closing = next((column.of_row for column in self._columns if column.name == "_expires_ms"), None)
+        self._add_aggregates(None if plan.window and plan.window.is_session else keys, closing, order_type)
         self._state = KeyedState(tables, "state_groups", keys, {column.name: column.type for column in self._columns})
         self.states = [self._state, *(values.state for values in self._distinct)]
         self._source_rows: KeyedState | None = None
@@ -64,13 +62,23 @@ class GroupAggregation:
             self._columns += columns
             self._results[f"a{number}"] = SqlExpression(result, call.type)
 
+    def _add_window(self, window: TimeWindow) -> str:
+        """Add the state columns of windows, and return the name of the key column that follows the grouping values."""
+        self._window_end = f"_window_ms + {window.size_ms}"
+        self._columns.append(
+            StateColumn("_expires_ms", "BIGINT", f"{self._window_end} + {window.grace_ms}", "max({0})")
+        )
+        return "_window_ms"
+
     def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
         if rows is not None:
             source_rows = self._source_rows
             self._update(self._stream_changes(rows) if source_rows is None else self._retract(rows, source_rows))
         window = self._plan.window
-        if window is None or _closed_windows(window, watermark_ms) == _closed_windows(window, previous_watermark_ms):
-            return
+        if window and _closed_windows(window, watermark_ms) != _closed_windows(window, previous_watermark_ms):
+            self._close_windows(watermark_ms)
+
+    def _close_windows(self, watermark_ms: int) -> None:
         for values in self._distinct:
             values.state.remove_expired(watermark_ms)
         if not self._plan.emit_final:
@@ -85,13 +93,16 @@ class GroupAggregation:
         connective = " OR " if self._plan.groups_partial_keys else " AND "
         return f"_passes AND ({connective.join(f'{name} IS NOT NULL' for name in self._groups) or 'true'})"
 
+    def _evaluate_stream(self, rows: str, carried: list[str]) -> None:
+        present = f"(FROM {rows} WHERE NOT _is_tombstone)"
+        self._tables.fill("step_evaluated", evaluate(present, self._values, carried, self._plan.where))
+
     def _stream_changes(self, rows: str) -> str:
         window = self._plan.window
         carried = ["_time_ms"] if window is None else ["_time_ms", "_arrival_ms"]
         if any(call.is_ordered for call in self._plan.aggregates):
             carried.append("_order")
-        present = f"(FROM {rows} WHERE NOT _is_tombstone)"
-        self._tables.fill("step_evaluated", evaluate(present, self._values, carried, self._plan.where))
+        self._evaluate_stream(rows, carried)
         changes = f"SELECT *, 1 AS _sign FROM step_evaluated WHERE {self._is_grouped}"
         if window is None:
             self._tables.count_faults("step_evaluated")
@@ -136,6 +147,10 @@ class GroupAggregation:
         if self._state.take("step_groups", "step_earlier_groups"):
             over_states = ", ".join([*self._keys, *(column.over_states for column in self._columns)])
             merged = f"(SELECT {over_states} FROM (FROM step_earlier_groups UNION ALL FROM step_groups) {grouping})"
+        self._store(merged)
+
+    def _store(self, merged: str) -> None:
+        """Put the changed groups into the state, and give their changes unless these wait for EMIT FINAL."""
         if self._plan.emit_final:
             self._state.insert(merged)
             return
@@ -147,7 +162,7 @@ class GroupAggregation:
         carried = [*self._keys, *(column.name for column in self._columns)]
         bounds = ""
         if self._plan.window is not None:
-            bounds = f', _window_ms AS "WINDOWSTART", _window_ms + {self._plan.window.size_ms} AS "WINDOWEND"'
+            bounds = f', _window_ms AS "WINDOWSTART", {self._window_end} AS "WINDOWEND"'
         aggregated = evaluate(groups, self._results, carried)
         rows = f"(SELECT * EXCLUDE (_passes){bounds} FROM ({aggregated}))"
         results = evaluate(
@@ -161,9 +176,9 @@ class GroupAggregation:
 
     def _emit(self) -> None:
         """A group that was in the result, and no longer is, gets a tombstone."""
-        window = "" if self._plan.window is not None else ", NULL::BIGINT AS _window_ms"
+        window = f", {self._window_end} AS _window_end_ms" if self._plan.window else ", NULL::BIGINT AS _window_ms"
         changes = f"(SELECT *, NOT _passes AS _is_tombstone{window} FROM step_results WHERE _passes OR _is_in_result)"
-        self._output.fill(changes, ", ".join(["_time_ms", *reversed(self._keys)]))
+        self._output.fill(changes, ", ".join(["_time_ms", "_is_tombstone DESC", *reversed(self._keys)]))
 
 
 def _grouping_value(value: SqlExpression) -> SqlExpression:

@@ -114,12 +114,18 @@ def _needs_stream_time(plan: QueryPlan) -> bool:
 
 def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
     """Leaves out the columns whose names occur in no expression: joins keep these fields in the state."""
-    expressions = [*plan.outputs, *plan.group_by, plan.where, *(call.argument for call in plan.aggregates)]
+    expressions = [
+        *plan.outputs,
+        *plan.exploded,
+        *plan.group_by,
+        plan.where,
+        *(call.argument for call in plan.aggregates),
+    ]
     expressions += [key for join in plan.joins for key in (join.left_key, join.right_key)]
     text = " ".join(expression.sql for expression in expressions if expression is not None)
     fields = {"ROWTIME": "BIGINT"} | ({"_key": "BLOB"} if passes_key_on(plan) else {})
     optional = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"} | {c.name: c.type for c in relation.columns}
-    if relation.window_size_ms is not None:
+    if relation.is_windowed:
         fields |= {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
     return fields | {name: field_type for name, field_type in optional.items() if quote_name(name)[1:-1] in text}
 
@@ -128,7 +134,9 @@ def _key_fields(relation: SqlRelation) -> dict[str, str]:
     fields = {column.name: column.type for column in relation.key_columns}
     if not fields:
         return {"_key": "BLOB"}
-    return fields if relation.window_size_ms is None else fields | {"WINDOWSTART": "BIGINT"}
+    if relation.has_sessions:
+        return fields | {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
+    return fields | {"WINDOWSTART": "BIGINT"} if relation.is_windowed else fields
 
 
 def _struct(fields: dict[str, str]) -> str:

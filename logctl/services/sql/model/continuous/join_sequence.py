@@ -53,7 +53,7 @@ def _with_comparable_keys(tables: StepTables, join: StreamJoin, left: JoinOperan
     """Equal keys must have equal hashes, so both sides get the type in which DuckDB would compare them."""
     [key_type] = tables.row(f"SELECT typeof(coalesce(NULL::{join.left_key.type}, NULL::{join.right_key.type}))")
     left_key, right_key = converted(join.left_key, key_type), converted(join.right_key, key_type)
-    if join.right.window_size_ms is not None:
+    if join.right.is_windowed:
         left_key, right_key = _with_window(left_key, left.row_types), _with_window(right_key, right.row_types)
     return join._replace(left_key=left_key, right_key=right_key)
 

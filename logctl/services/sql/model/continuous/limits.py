@@ -37,7 +37,7 @@ def check_plan(plan: QueryPlan) -> None:
             "EMIT FINAL needs a WINDOW clause.", "Add a WINDOW clause, or replace EMIT FINAL with EMIT CHANGES."
         )
     durations_ms = [
-        *(window or ()),
+        *(window or ())[:3],
     ]
     durations_ms += [span_ms for join in plan.joins for span_ms in (join.before_ms, join.after_ms, join.grace_ms)]
     if not all(0 <= duration_ms <= MAX_DURATION_MS for duration_ms in durations_ms):

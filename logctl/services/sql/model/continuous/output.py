@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression
 from logctl.services.sql.model.continuous.step_tables import StepTables, converted
 from logctl.services.sql.model.database import quote_name
+from logctl.services.sql.model.formats.decoding import LATEST_TIME_MS, column_time_ms
 from logctl.services.sql.model.formats.encoding import RowEncoder
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION
 from logctl.services.sql.model.schemas import SqlSchemas
@@ -21,6 +22,9 @@ def passes_key_on(plan: QueryPlan) -> bool:
     return len(keys) > 1 and is_same and plan.sink.kind == "STREAM" and not plan.joins
 
 
+_WINDOW_BOUNDS: Final = ('"WINDOWSTART"', '"WINDOWEND"', 'l."WINDOWSTART"', 'l."WINDOWEND"')
+
+
 class StepOutput:
     """Stages evaluate `expressions` and pass the rows to `fill`. The columns get the sink's names only for encoding: a
     push query may select a name twice, or ROWTIME."""
@@ -30,6 +34,7 @@ class StepOutput:
         self._sink = plan.sink
         self._schemas = schemas
         self._encoder: RowEncoder | None = None
+        self._sets_timestamps = plan.sets_timestamps
         self.count = 0
         self.expressions = {
             f"o{number}": converted(output, column.type)
@@ -42,16 +47,29 @@ class StepOutput:
             self.expressions["_has_key"] = converted(SqlExpression('l."_key" IS NOT NULL', "BOOLEAN"), "BOOLEAN")
 
     def fill(self, rows: str, order: str) -> None:
-        """`rows` has the columns of `expressions`, `_time_ms`, `_is_tombstone` and `_window_ms`, the window's start."""
-        values = (
-            name if column.is_key else f"CASE WHEN NOT _is_tombstone THEN {name} END AS {name}"
-            for name, column in zip(self._columns, self._sink.columns, strict=True)
-        )
-        columns = ", ".join([*values, *self._flags])
-        self.count = self._tables.fill(
-            "step_output",
-            f"SELECT {columns}, _time_ms, _is_tombstone, _window_ms FROM {rows} ORDER BY {order}",
-        )
+        """`rows` has the columns of `expressions`, `_time_ms`, `_is_tombstone` and `_window_ms`, the window's start;
+        for sessions also `_window_end_ms`. A tombstone keeps the columns that identify its row."""
+        columns = [
+            name
+            if column.is_key or expression.sql in _WINDOW_BOUNDS
+            else f"CASE WHEN NOT _is_tombstone THEN {name} END AS {name}"
+            for (name, expression), column in zip(self.expressions.items(), self._sink.columns, strict=True)
+        ]
+        columns += ["_is_tombstone", "_window_ms", *(["_window_end_ms"] if self._sink.has_sessions else [])]
+        columns.append(f"{self._time()} AS _record_ms")
+        self.count = self._tables.fill("step_output", f"SELECT {', '.join(columns)} FROM {rows} ORDER BY {order}")
+        if self._sets_timestamps:
+            has_time = f"coalesce(_record_ms BETWEEN 0 AND {LATEST_TIME_MS}, false)"
+            [failed_rows] = self._tables.row(f"DELETE FROM step_output WHERE NOT {has_time}")
+            self.count -= failed_rows
+            self._tables.failed_rows += failed_rows
+
+    def _time(self) -> str:
+        if not self._sets_timestamps:
+            return "_time_ms"
+        number = [column.name for column in self._sink.columns].index(self._sink.timestamp_column or "")
+        time = column_time_ms(f"o{number}", self._sink.columns[number].type, self._sink.timestamp_format)
+        return f"CASE WHEN _is_tombstone THEN _time_ms ELSE {time} END"
 
     def rows(self, *more_columns: str) -> list[tuple[Any, ...]]:
         if not self.count:
@@ -66,8 +84,10 @@ class StepOutput:
             self._encoder = RowEncoder(self._sink, self._schemas, has_key_flag=bool(self._flags))
         named = zip(self._columns, self._sink.columns, strict=True)
         columns = [f"{name} AS {quote_name(column.name)}" for name, column in named]
-        columns += ["_time_ms AS ROWTIME", "_is_tombstone", *self._flags]
-        if self._sink.window_size_ms is not None:
+        columns += ["_record_ms AS ROWTIME", "_is_tombstone", *self._flags]
+        if self._sink.is_windowed:
             columns.append("_window_ms AS WINDOWSTART")
+        if self._sink.has_sessions:
+            columns.append("_window_end_ms AS WINDOWEND")
         self._tables.fill("step_sink", f"SELECT {', '.join(columns)} FROM step_output")
         return self._encoder.encode(self._tables.database, "step_sink")

@@ -16,6 +16,7 @@ from logctl.services.sql.model.continuous.limits import check_plan
 from logctl.services.sql.model.continuous.output import StepOutput
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.continuous.projection import RowProjection
+from logctl.services.sql.model.continuous.sessions import SessionAggregation
 from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import RecordChunk
@@ -69,7 +70,8 @@ class QueryPipeline:
         self._result: GroupAggregation | RowProjection
         if plan.group_by or plan.aggregates:
             order_type = self._joins.order_type
-            self._result = GroupAggregation(tables, plan, self._inputs[0], self._output, order_type)
+            aggregation = SessionAggregation if plan.window and plan.window.is_session else GroupAggregation
+            self._result = aggregation(tables, plan, self._inputs[0], self._output, order_type)
         else:
             self._result = RowProjection(tables, plan, self._inputs[0], self._output)
 
@@ -124,7 +126,7 @@ class QueryPipeline:
 
     def changes(self) -> list[ResultChange]:
         """The output of the last step, with each row's time and window."""
-        rows = self._output.rows("_time_ms", "_window_ms", "_is_tombstone")
+        rows = self._output.rows("_record_ms", "_window_ms", "_is_tombstone")
         return [ResultChange(row[:-3], *row[-3:]) for row in rows]
 
     def state_rows(self) -> int:

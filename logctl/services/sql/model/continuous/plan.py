@@ -67,6 +67,8 @@ class HeaderColumn(NamedTuple):
 class SqlRelation(NamedTuple):
     """A stream or table. `timestamp_column`: gives ROWTIME, in place of the record's timestamp; `timestamp_format`: its
     Java pattern if it is text. `window_size_ms`: each key ends with the start of a window of this size.
+    `has_sessions`: each key ends with the end and the start of a session. `window_retention_ms`: pull queries leave out
+    the windows that are this much older than the table's newest row.
 
     `header_columns`: the last of `columns`. `is_source`: no statement may write to it. `version`: of its record;
     a relation of version 1 is written as the first release wrote it."""
@@ -85,6 +87,17 @@ class SqlRelation(NamedTuple):
     header_columns: tuple[HeaderColumn, ...] = ()
     is_source: bool = False
     version: int = CURRENT_VERSION
+    has_sessions: bool = False
+    window_retention_ms: int | None = None
+
+    @property
+    def window_bytes(self) -> int:
+        """The size of the window at the end of each key."""
+        return 16 if self.has_sessions else 0 if self.window_size_ms is None else 8
+
+    @property
+    def is_windowed(self) -> bool:
+        return self.window_bytes > 0
 
     @property
     def key_columns(self) -> tuple[SqlColumn, ...]:
@@ -135,11 +148,13 @@ class StreamJoin(NamedTuple):
 
 
 class TimeWindow(NamedTuple):
-    """Windows start at multiples of `advance_ms` since 1970. A tumbling window advances by its size."""
+    """Windows start at multiples of `advance_ms` since 1970. A tumbling window advances by its size.
+    `is_session`: a window ends when its group has had no record for longer than `size_ms`, the gap."""
 
     size_ms: int
     advance_ms: int
     grace_ms: int
+    is_session: bool = False
 
 
 class AggregateCall(NamedTuple):
@@ -161,7 +176,10 @@ class AggregateCall(NamedTuple):
 
 
 class QueryPlan(NamedTuple):
-    """`outputs`: an expression for each column of `sink`. The sink of a push query has no name and no topic."""
+    """`outputs`: an expression for each column of `sink`. The sink of a push query has no name and no topic.
+
+    `exploded`: arrays. A row that passes `where` gives as many rows as its longest array has elements, and `outputs`
+    name the elements `e0`, `e1`, ... `sets_timestamps`: the sink's timestamp column gives each record's timestamp."""
 
     source: SqlRelation
     sink: SqlRelation
@@ -173,6 +191,8 @@ class QueryPlan(NamedTuple):
     aggregates: tuple[AggregateCall, ...] = ()
     having: SqlExpression | None = None
     emit_final: bool = False
+    exploded: tuple[SqlExpression, ...] = ()
+    sets_timestamps: bool = False
     keeps_empty_groups: bool = False
     """A group stays in the result when the last row of the table has left it."""
     groups_partial_keys: bool = False

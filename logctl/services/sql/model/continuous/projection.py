@@ -18,7 +18,12 @@ class RowProjection:
         self._tables = tables
         self._where = plan.where
         self._output = output
-        self._window = "NULL::BIGINT" if plan.source.window_size_ms is None else either_side("WINDOWSTART", plan.sides)
+        self._arrays = {f"e{number}": array for number, array in enumerate(plan.exploded)}
+        start, end = (
+            either_side(bound, plan.sides) if plan.sink.is_windowed else "NULL::BIGINT"
+            for bound in ("WINDOWSTART", "WINDOWEND")
+        )
+        self._window = f"{start} AS _window_ms, {end} AS _window_end_ms"
         self._passing: KeyedState | None = None
         if plan.source.kind == "TABLE" and plan.where is not None:
             self._passing = KeyedState(tables, "state_passing_keys", {"_key": source.key_type}, {})
@@ -27,8 +32,11 @@ class RowProjection:
     def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
         if rows is None:
             return
-        carried = ["_time_ms", "_order", "_is_tombstone", "_window_ms"]
-        rows = f"SELECT *, {self._window} AS _window_ms FROM {rows}"
+        carried = ["_time_ms", "_order", "_is_tombstone", "_window_ms", "_window_end_ms"]
+        rows = f"SELECT *, {self._window} FROM {rows}"
+        if self._arrays:
+            self._explode(f"({rows} WHERE NOT _is_tombstone)", carried)
+            return
         if self._passing is not None:
             carried.append("_key")
         elif self._where is not None:
@@ -43,6 +51,20 @@ class RowProjection:
             self._output.fill("(FROM step_projected WHERE _passes)", "_order")
         else:
             self._filter_table(self._passing)
+
+    def _explode(self, rows: str, carried: list[str]) -> None:
+        """Only the outputs are stored for each element: a copy of the record's arrays would take quadratic memory."""
+        if not self._tables.fill("step_arrays", evaluate(rows, self._arrays, ["*"], self._where)):
+            return
+        self._tables.count_faults("step_arrays")
+        elements = ", ".join(f"unnest({name}) AS {name}" for name in self._arrays)
+        longest = f"greatest({', '.join(f'len({name})' for name in self._arrays)})"
+        exploded = (
+            f"(SELECT * REPLACE ({elements}), unnest(range({longest})) AS _element FROM step_arrays WHERE _passes)"
+        )
+        self._tables.fill("step_projected", evaluate(exploded, self._output.expressions, [*carried, "_element"]))
+        self._tables.count_faults("step_projected")
+        self._output.fill("step_projected", "_order, _element")
 
     def _filter_table(self, passing: KeyedState) -> None:
         passing.take("step_projected", "step_passed")

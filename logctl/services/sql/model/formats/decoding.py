@@ -22,7 +22,6 @@ from logctl.services.sql.model.formats.payloads import header_objects, to_object
 from logctl.services.sql.model.formats.rules import (
     KAFKA_BYTES,
     SCHEMA_FORMATS,
-    WINDOW_BYTES,
     RecordPart,
     check_formats,
     record_parts,
@@ -37,7 +36,7 @@ _BAD_WINDOW: Final = 4
 _BAD_TIME: Final = 8
 _FAULTS: Final = quote_name("faults of decoding")
 _SAMPLE_DOCUMENTS: Final = 32
-_TIME_MAX_MS: Final = json_reading.DAYS.stop * json_reading.MILLISECONDS_PER_DAY
+LATEST_TIME_MS: Final = json_reading.DAYS.stop * json_reading.MILLISECONDS_PER_DAY
 
 
 class UnreadableRecords(NamedTuple):
@@ -202,9 +201,8 @@ class RowDecoder:
         chunks = [chunk for chunk in chunks if chunk.rows]
         readers = (self._key, self._value)
         table = quote_name(f"{into}_marked")
-        is_windowed = self._relation.window_size_ms is not None
         prefixed = list(map(self._with_ids, chunks))
-        keys = [_without_window(chunk.keys) if is_windowed else chunk.keys for chunk in prefixed]
+        keys = [_without_window(chunk.keys, self._relation.window_bytes) for chunk in prefixed]
         try:
             self._key.load(keys, self._schemas)
             self._value.load([chunk.values for chunk in prefixed], self._schemas)
@@ -241,7 +239,7 @@ class RowDecoder:
     ) -> list[_MarkedRow]:
         inputs = {"_records": [c._replace(values=v) for c, v in zip(chunks, self._value.payloads, strict=True)]}
         source = "SELECT *, _key AS _key_payload, _value AS _value_payload FROM _records"
-        if self._key.columns and (self._key.has_documents or self._relation.window_size_ms is not None):
+        if self._key.columns and (self._key.has_documents or self._relation.is_windowed):
             inputs["_keys"] = [c._replace(keys=k) for c, k in zip(chunks, self._key.payloads, strict=True)]
             source = "SELECT r.*, k._key AS _key_payload, r._value AS _value_payload FROM _records r"
             source += " POSITIONAL JOIN (SELECT _key FROM _keys) k"
@@ -264,18 +262,18 @@ class RowDecoder:
         ]
 
     def _select(self, source: str, *, is_rewritten: bool) -> str:
-        key, value, size_ms = self._key, self._value, self._relation.window_size_ms
+        key, value = self._key, self._value
         times = [f"{self._time_sql} AS _time"]
         outputs = ["_partition AS ROWPARTITION, _offset AS ROWOFFSET, _time AS ROWTIME"]
         outputs.append("_value IS NULL AS _is_tombstone, _key")
         outputs += [f"{self._alias(column)} AS {quote_name(column.name)}" for column in self._relation.columns]
         faults = [key.fault_sql(is_rewritten=is_rewritten), value.fault_sql(is_rewritten=is_rewritten)]
-        faults.append(f"CASE WHEN _time BETWEEN 0 AND {_TIME_MAX_MS} THEN 0 ELSE {_BAD_TIME} END")
-        if size_ms is not None:
-            start = _kafka_value(f"_key[-{WINDOW_BYTES}:]", "BIGINT")
-            times.append(f"CASE WHEN {start} BETWEEN -{_TIME_MAX_MS} AND {_TIME_MAX_MS} THEN {start} END AS _start")
-            outputs.append(f"_start AS WINDOWSTART, _start + {size_ms} AS WINDOWEND")
-            faults.append(f"CASE WHEN _start IS NULL THEN {_BAD_WINDOW} ELSE 0 END")
+        faults.append(f"CASE WHEN _time BETWEEN 0 AND {LATEST_TIME_MS} THEN 0 ELSE {_BAD_TIME} END")
+        if self._relation.is_windowed:
+            end = _window_bound(16) if self._relation.has_sessions else f"_start + {self._relation.window_size_ms}"
+            times += [f"{_window_bound(8)} AS _start", f"{end} AS _end"]
+            outputs.append("_start AS WINDOWSTART, _end AS WINDOWEND")
+            faults.append(f"CASE WHEN _start <= _end THEN 0 ELSE {_BAD_WINDOW} END")
         steps = (_PayloadReader.text_sql, _PayloadReader.fields_sql, _PayloadReader.columns_sql)
         for stage in (*([*step(key), *step(value), *step(self._headers)] for step in steps), times):
             source = f"SELECT {', '.join(['*', *stage])} FROM ({source})"
@@ -290,16 +288,13 @@ class RowDecoder:
         if relation.timestamp_column is None:
             return "_timestamp_ms"
         column = next(column for column in relation.columns if column.name == relation.timestamp_column)
-        time = self._alias(column)
-        if column.type == "VARCHAR":
-            time = f"epoch_ms({_parsed_time(time, relation.timestamp_format)})"
-        elif column.type in ("TIMESTAMP", "DATE"):
-            time = f"epoch_ms({time})"
-        return f"CAST({time} AS BIGINT)" if column.is_key else f"if(_value IS NULL, _timestamp_ms, {time})"
+        time = column_time_ms(self._alias(column), column.type, relation.timestamp_format)
+        return time if column.is_key else f"if(_value IS NULL, _timestamp_ms, {time})"
 
     def _reason(self, marked: _MarkedRow) -> str:
         if marked.faults & _BAD_WINDOW:
-            return "the record's key does not end with a window's start timestamp, as a windowed key must"
+            bounds = "a session's end and start" if self._relation.has_sessions else "a window's start timestamp"
+            return f"the record's key does not end with {bounds}, as a windowed key must"
         for reader in (self._key, self._value):
             if marked.faults & reader.fault:
                 return reader.reason(marked.chunk, marked.row)
@@ -309,6 +304,13 @@ class RowDecoder:
             f"the record's TIMESTAMP column {self._relation.timestamp_column} is null "
             "or is not a time between the years 1970 and 9999"
         )
+
+
+def column_time_ms(value: str, column_type: str, java_pattern: str | None) -> str:
+    """Return the SQL for the milliseconds since 1970 that a timestamp column gives; NULL for a text that is no time."""
+    if column_type == "VARCHAR":
+        return f"epoch_ms({_parsed_time(value, java_pattern)})"
+    return f"epoch_ms({value})" if column_type in ("TIMESTAMP", "DATE") else f"CAST({value} AS BIGINT)"
 
 
 def _parsed_time(text: str, java_pattern: str | None) -> str:
@@ -324,5 +326,11 @@ def _kafka_value(payload: str, kind: str) -> str:
     return f"CASE WHEN octet_length({payload}) = {KAFKA_BYTES[kind]} THEN CAST(CAST({payload} AS BIT) AS {kind}) END"
 
 
-def _without_window(keys: BinaryColumn) -> BinaryColumn:
-    return BinaryColumn.from_list([key and key[:-WINDOW_BYTES] for key in keys.to_list()])
+def _window_bound(bytes_from_end: int) -> str:
+    time = _kafka_value(f"_key[-{bytes_from_end}:][:8]", "BIGINT")
+    is_valid = f"octet_length(_key) >= {bytes_from_end} AND {time} BETWEEN -{LATEST_TIME_MS} AND {LATEST_TIME_MS}"
+    return f"CASE WHEN {is_valid} THEN {time} END"
+
+
+def _without_window(keys: BinaryColumn, window_bytes: int) -> BinaryColumn:
+    return BinaryColumn.from_list([key and key[:-window_bytes] for key in keys.to_list()]) if window_bytes else keys

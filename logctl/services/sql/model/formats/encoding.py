@@ -15,7 +15,6 @@ from logctl.services.sql.model.formats.column_types import TEMPORAL, ColumnType,
 from logctl.services.sql.model.formats.payloads import required_schemas
 from logctl.services.sql.model.formats.rules import (
     SCHEMA_FORMATS,
-    WINDOW_BYTES,
     RecordPart,
     check_writable,
     record_parts,
@@ -48,14 +47,16 @@ class RowEncoder:
         if self._value.is_unwrapped:
             is_null += f" OR {quote_name(self._value.columns[0].name)} IS NULL"
         value = f"CASE WHEN {is_null} THEN NULL ELSE {_payload(self._value)} END"
-        window = "NULL" if relation.window_size_ms is None else _kafka_payload("CAST(WINDOWSTART AS BIGINT)", "BIGINT")
+        bounds = ("WINDOWEND", "WINDOWSTART") if relation.has_sessions else ("WINDOWSTART",)
+        window = " || ".join(_kafka_payload(f"CAST({bound} AS BIGINT)", "BIGINT") for bound in bounds)
+        window = window if relation.is_windowed else "NULL"
         columns = ((quote_name(column.name), column.type) for column in relation.columns)
         typed = ", ".join(f"CAST({name} AS {column_type}) AS {name}" for name, column_type in columns)
         self._select = f"SELECT {key}, {value}, {window}, ROWTIME FROM (SELECT * REPLACE ({typed}) FROM "
 
     def encode(self, database: duckdb.DuckDBPyConnection, table: str) -> list[NewRecord]:
         """A record for each row of the table, in its order. The table has the relation's columns, ROWTIME,
-        `_is_tombstone`, and for a windowed relation WINDOWSTART.
+        `_is_tombstone`, and for a windowed relation WINDOWSTART; for sessions also WINDOWEND.
 
         Raises OperationFailed for a row that a schema cannot hold, and the errors of a schema registry."""
         relation = self._relation
@@ -65,7 +66,7 @@ class RowEncoder:
         keys, values, windows, times = zip(*rows, strict=True)
         keys = self._with_schema(keys, self._key)
         values = self._with_schema(values, self._value)
-        if relation.window_size_ms is not None:
+        if relation.is_windowed:
             keys = tuple((key or b"") + window for key, window in zip(keys, windows, strict=True))
         return [NewRecord(key, value, (), time) for key, value, time in zip(keys, values, times, strict=True)]
 
@@ -98,7 +99,7 @@ def topic_partition(relation: SqlRelation, key: bytes | None, count: int) -> int
     for a record without a key."""
     if key is None:
         return None
-    return partition_for(key if relation.window_size_ms is None else key[:-WINDOW_BYTES], count)
+    return partition_for(key[: -relation.window_bytes or None], count)
 
 
 def _payload(part: RecordPart) -> str:

@@ -172,7 +172,7 @@ def _check_keys(
         hint = "Convert the left table's column with CAST."
         raise refusal(clause.condition, f"A join of tables needs one type on both sides, not {types}.", hint)
     is_on_keys = (is_on_key or _is_key(values[0], inputs[0])) and _is_key(values[1], inputs[-1])
-    if right.window_size_ms is not None and not is_on_keys:
+    if right.is_windowed and not is_on_keys:
         message = f"A join with {right.name}, which has windowed keys, must use the key column of both sides."
         raise refusal(clause.condition, message)
 
@@ -189,7 +189,7 @@ def _check_inputs(clause: JoinClause, inputs: Sequence[NamedInput]) -> None:
     if any(item.relation.topic == right.topic for item in earlier):
         hint = "To join a stream or table with itself, copy it with CREATE ... AS SELECT, and join the copy."
         raise refusal(position, f"A join of the topic {right.topic} with itself is not supported.", hint)
-    if source.window_size_ms != right.window_size_ms:
+    if (source.window_size_ms, source.has_sessions) != (right.window_size_ms, right.has_sessions):
         message = f"{source.name} and {right.name} cannot be joined, because their keys do not have the same windows."
         raise refusal(position, message, "Join the streams that the windowed keys are computed from.")
     is_lookup = source.kind == "STREAM" and right.kind == "TABLE"

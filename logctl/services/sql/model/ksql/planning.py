@@ -8,10 +8,10 @@ from sqlglot import exp
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.output import passes_key_on
-from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow, side_name
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, side_name
 from logctl.services.sql.model.formats.rules import record_parts
 from logctl.services.sql.model.ksql.expressions import compile_condition, compile_expression
-from logctl.services.sql.model.ksql.joins import DAY_MS, JoinedKey, plan_joins, row_key_name, with_joined_key
+from logctl.services.sql.model.ksql.joins import JoinedKey, plan_joins, row_key_name, with_joined_key
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
 from logctl.services.sql.model.ksql.relations import check_key_type
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, FormerRule, QueryRules
@@ -27,6 +27,8 @@ from logctl.services.sql.model.ksql.statements import (
     SqlStatement,
     TextPosition,
 )
+from logctl.services.sql.model.ksql.table_functions import TableFunctionScope
+from logctl.services.sql.model.ksql.windows import with_window
 
 
 def plan_query(
@@ -48,11 +50,17 @@ def plan_query(
     else:
         items: Sequence[SelectItem] = select.items
         if select.partition_by:
+            input_keys = keys
             items, keys = _plan_partitioning(select, rows, is_push=isinstance(statement, PushQuery))
-        columns = output_columns(items, rows, rows, has_window_columns=isinstance(statement, PushQuery))
+            _check_windowed_partitioning(select, plan.source, input_keys, keys)
+        scope = TableFunctionScope(rows)
+        columns = output_columns(items, rows, scope, has_window_columns=isinstance(statement, PushQuery))
+        plan = plan._replace(exploded=tuple(scope.arrays))
     if isinstance(statement, PushQuery):
         return with_push_sink(plan, columns, keys)
     if isinstance(statement, CreateAsSelect):
+        if statement.properties.timestamp_column is not None and not rows.rules.keeps(FormerRule.RECORD_TIMESTAMPS):
+            plan = plan._replace(sets_timestamps=True)
         plan = with_new_sink(plan, columns, keys, statement)
     else:
         plan = with_existing_sink(plan, columns, _relation(relations, statement.name, select.position), select.position)
@@ -91,7 +99,8 @@ def _plan_inputs(
         for number, item in enumerate([select.source, *(join.right for join in select.joins)])
     ]
     source = inputs[0].relation
-    plan = QueryPlan(source, SqlRelation("", source.kind, "", (), window_size_ms=source.window_size_ms), ())
+    sink = SqlRelation("", source.kind, "", (), window_size_ms=source.window_size_ms, has_sessions=source.has_sessions)
+    plan = QueryPlan(source, sink, ())
     joins, key = plan_joins(select.joins, inputs, rules)
     if key is None or key.columns:
         return plan._replace(joins=joins), RowScope(inputs, rules), key
@@ -127,11 +136,14 @@ def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if select.partition_by and source.kind == "TABLE":
         message = f"PARTITION BY needs a stream, but {source.name} is a table."
         raise refusal(select.partition_by[0], message, "To change a table's key, use GROUP BY.")
-    if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
-        clause = "GROUP BY" if select.group_by else "PARTITION BY"
-        message = f"{clause} over the {source.kind.lower()} {source.name}, which has windowed keys, is not supported."
-        hint = f"Query the stream that {source.name} is computed from, or use a SELECT without EMIT."
-        raise refusal(keys[0], message, hint)
+
+
+def _check_windowed_partitioning(
+    select: SelectClauses, source: SqlRelation, input_keys: Sequence[ResultKey], keys: Sequence[ResultKey]
+) -> None:
+    if source.is_windowed and [key.texts for key in keys] != [key.texts for key in input_keys]:
+        message = f"PARTITION BY cannot change the keys of the stream {source.name}, which has windowed keys."
+        raise refusal(select.partition_by[0], message, f"Query the stream that {source.name} is computed from.")
 
 
 def _plan_groups(
@@ -144,15 +156,9 @@ def _plan_groups(
     if not groups.aggregates:
         hint = "Add an aggregate function, such as COUNT(*), to the SELECT list."
         raise refusal(select.group_by[0], "GROUP BY needs an aggregate.", hint)
-    window = None
-    if (clause := select.window) is not None:
-        default_ms = 0 if select.emit_final else max(DAY_MS - clause.size_ms, 0)
-        grace_ms = default_ms if clause.grace_ms is None else clause.grace_ms
-        window = TimeWindow(clause.size_ms, clause.advance_ms, grace_ms)
     plan = plan._replace(
-        sink=plan.sink._replace(kind="TABLE", window_size_ms=None if window is None else window.size_ms),
+        sink=plan.sink._replace(kind="TABLE"),
         group_by=tuple(group_by),
-        window=window,
         aggregates=tuple(groups.aggregates),
         having=having,
         emit_final=select.emit_final,
@@ -160,7 +166,7 @@ def _plan_groups(
         groups_partial_keys=_is_stream_key(group_by, rows) and not rows.rules.keeps(FormerRule.PARTIAL_KEY_SKIPPED),
     )
     keys = [ResultKey((f"g{n}",), f"the GROUP BY {_label(node)}") for n, node in enumerate(select.group_by)]
-    return plan, columns, keys
+    return with_window(plan, select.window), columns, keys
 
 
 def _is_stream_key(group_by: Sequence[SqlExpression], rows: RowScope) -> bool:

@@ -14,15 +14,14 @@ from logctl.services.sql.model.ksql.tokens import TokenCursor
 
 _SUPPORTED: Final = (
     *("KAFKA_TOPIC", "VALUE_FORMAT", "KEY_FORMAT", "FORMAT", "PARTITIONS", "REPLICAS"),
-    *("TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE"),
+    *("TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE", "RETENTION_MS"),
     *FORMAT_PROPERTIES,
 )
 _HINTS: Final = {
     "KEY": "Mark the key column in the column list with KEY or PRIMARY KEY.",
-    "RETENTION_MS": "Instead of the property RETENTION_MS, set retention.ms on the topic.",
     "CLEANUP_POLICY": "Set the topic's cleanup.policy with `logctl config set`, not in the SQL statement.",
 }
-_MAX_COUNTS: Final = {"PARTITIONS": 2**31 - 1, "REPLICAS": 2**15 - 1}
+_MAX_COUNTS: Final = {"PARTITIONS": 2**31 - 1, "REPLICAS": 2**15 - 1, "RETENTION_MS": 2**63 - 1}
 
 
 class _Property(NamedTuple):
@@ -52,6 +51,8 @@ def take_properties(cursor: TokenCursor) -> WithProperties:
         timestamp_column=_column_name(given["TIMESTAMP"].text) if "TIMESTAMP" in given else None,
         timestamp_format=given["TIMESTAMP_FORMAT"].text if "TIMESTAMP_FORMAT" in given else None,
         window_size_ms=_window_size_ms(given.get("WINDOW_TYPE"), given.get("WINDOW_SIZE")),
+        has_sessions="WINDOW_TYPE" in given and given["WINDOW_TYPE"].text.upper() == "SESSION",
+        retention_ms=_retention_ms(given),
         key_options=format_options(given, "KEY"),
         value_options=format_options(given, "VALUE"),
         position=position,
@@ -82,7 +83,7 @@ def _read_property(cursor: TokenCursor, given: dict[str, _Property]) -> None:
     if text is None:
         if name not in _MAX_COUNTS:
             cursor.fail_expecting(f"the value of {name} in single quotes")
-        text = str(cursor.expect_integer("a positive number"))
+        text = "-" * (name == "RETENTION_MS" and cursor.take("-")) + str(cursor.expect_integer("a positive number"))
     given[name] = _Property(text, position)
 
 
@@ -99,9 +100,14 @@ def _count(given: dict[str, _Property], name: str) -> int | None:
     if name not in given:
         return None
     text, position = given[name]
-    if not re.fullmatch("[0-9]{1,10}", text) or not 1 <= int(text) <= _MAX_COUNTS[name]:
+    if not re.fullmatch("[0-9]{1,19}", text) or not 1 <= int(text) <= _MAX_COUNTS[name]:
         raise refusal(position, f"The property {name} must be a number from 1 to {_MAX_COUNTS[name]}.")
     return int(text)
+
+
+def _retention_ms(given: dict[str, _Property]) -> int | None:
+    """As in retention.ms, -1 sets no limit."""
+    return -1 if "RETENTION_MS" in given and given["RETENTION_MS"].text == "-1" else _count(given, "RETENTION_MS")
 
 
 def _column_name(text: str) -> str:
@@ -110,8 +116,12 @@ def _column_name(text: str) -> str:
 
 
 def _window_size_ms(kind: _Property | None, size: _Property | None) -> int | None:
+    if kind and kind.text.upper() == "SESSION":
+        if size is not None:
+            raise refusal(size.position, "WINDOW_SIZE cannot be set for sessions, whose keys hold their start and end.")
+        return None
     if kind and kind.text.upper() not in ("TUMBLING", "HOPPING"):
-        hint = "Set WINDOW_TYPE to 'TUMBLING' or 'HOPPING'."
+        hint = "Set WINDOW_TYPE to 'TUMBLING', 'HOPPING' or 'SESSION'."
         raise refusal(kind.position, f"WINDOW_TYPE {kind.text!r} is not supported.", hint)
     if kind is None or size is None:
         if alone := kind or size:

@@ -22,7 +22,7 @@ from logctl.services.sql.model.formats.time_patterns import constant_pattern, pa
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.refusals import name_hint, refusal
 from logctl.services.sql.model.ksql.scopes import PSEUDO_COLUMNS, WINDOW_COLUMNS
-from logctl.services.sql.model.ksql.statements import CreateRelation, TextPosition
+from logctl.services.sql.model.ksql.statements import CreateRelation, TextPosition, WithProperties
 from logctl.services.sql.model.ksql.tokens import repeated_name
 from logctl.services.sql.model.schemas import SqlSchemas
 
@@ -55,10 +55,11 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
     if statement.kind == "TABLE" and not keys:
         hint = "Declare the records' key as a column, such as ID STRING PRIMARY KEY."
         raise refusal(position, f"The table {statement.name} has no PRIMARY KEY.", hint)
-    if properties.window_size_ms is not None and not keys:
+    if listed.is_windowed and not keys:
         raise refusal(position, "The property WINDOW_TYPE needs a KEY or PRIMARY KEY column.")
     relation = _with_parts(listed, key, value)
     check_relation(relation, position)
+    check_retention(relation, properties)
     return relation
 
 
@@ -115,6 +116,7 @@ def _as_listed(statement: CreateRelation) -> SqlRelation:
         properties.timestamp_column,
         properties.timestamp_format,
         properties.window_size_ms,
+        has_sessions=properties.has_sessions,
         key_options=properties.key_options,
         value_options=properties.value_options,
         header_columns=statement.header_columns,
@@ -143,6 +145,12 @@ def check_relation(relation: SqlRelation, position: TextPosition) -> None:
             parsed_time("NULL", constant_pattern(relation.timestamp_format))
     if relation.timestamp_column is not None:
         _check_timestamp(relation, relation.timestamp_column, position)
+
+
+def check_retention(relation: SqlRelation, properties: WithProperties) -> None:
+    if properties.retention_ms is not None and relation.kind == "TABLE" and not relation.is_windowed:
+        message = f"RETENTION_MS needs a stream or a windowed table, but the table {relation.name} has no windows."
+        raise refusal(properties.position, message, "Remove RETENTION_MS: a table keeps the last value of each key.")
 
 
 def check_key_type(type_: str, position: TextPosition) -> None:

@@ -16,6 +16,11 @@ CURRENT_VERSION: Final = 2
 class FormerRule(Enum):
     """A rule of version 1. The value says what the query does, and what a new definition would do."""
 
+    RECORD_TIMESTAMPS = (
+        "The property TIMESTAMP sets ROWTIME only for later queries. "
+        "A new definition would also set the timestamps of the result's records."
+    )
+
     NULL_SUM = "SUM and AVG of no values are null; in a new query they are 0."
     EMPTY_GROUP_DELETED = "A group that loses its last row is deleted; a new query keeps it, with a count of 0."
     PARTIAL_KEY_SKIPPED = "A record with a null in a key column is in no group; a new query groups the record."

@@ -33,7 +33,7 @@ class NamedInput:
 
     @cached_property
     def column_types(self) -> dict[str, str]:
-        window = {} if self.relation.window_size_ms is None else WINDOW_COLUMNS
+        window = WINDOW_COLUMNS if self.relation.is_windowed else {}
         return {**{column.name: column.type for column in self.relation.columns}, **window, **PSEUDO_COLUMNS}
 
     def column(self, name: str) -> SqlExpression:

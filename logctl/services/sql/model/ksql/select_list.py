@@ -16,6 +16,7 @@ from logctl.services.sql.model.ksql.refusals import position_of, refusal
 from logctl.services.sql.model.ksql.rules import FormerRule
 from logctl.services.sql.model.ksql.scopes import PSEUDO_COLUMNS, WINDOW_COLUMNS, NamedInput, RowScope
 from logctl.services.sql.model.ksql.statements import SelectItem, TextPosition
+from logctl.services.sql.model.ksql.table_functions import TableFunctionScope
 
 
 class OutputColumn(NamedTuple):
@@ -64,7 +65,7 @@ def partitioned_items(
         expanded += former if names[0] != names[1] and rows.rules.keeps(FormerRule.PARTITIONED_STAR) else current
     if not any(isinstance(item.expression, exp.Star) for item in items):
         return expanded
-    columns = output_columns(expanded, rows, rows, has_window_columns=False)
+    columns = output_columns(expanded, rows, TableFunctionScope(rows), has_window_columns=False)
     selected, taken = {column.value.sql for column in columns}, {column.name for column in columns}
     generated = (name for number in count() if (name := f"KSQL_COL_{number}") not in taken)
     added = [node for node, value in keys if value.sql not in selected]
@@ -116,7 +117,7 @@ def _expand(item: SelectItem, rows: RowScope, scope: NameScope, has_window_colum
 
 def _star_names(each: NamedInput, has_window_columns: bool) -> list[str]:
     relation = each.relation
-    window = WINDOW_COLUMNS if has_window_columns and relation.window_size_ms is not None else ()
+    window = WINDOW_COLUMNS if has_window_columns and relation.is_windowed else ()
     return [*(key.name for key in relation.key_columns), *window, *(value.name for value in relation.value_columns)]
 
 

@@ -131,27 +131,31 @@ class SelectParser(ExpressionParser):
         self.expect("WINDOW")
         if self.word(1) in ("TUMBLING", "HOPPING", "SESSION"):
             self.expect_name("the name of the window")
-        if self.word() == "SESSION":
-            self.fail("WINDOW SESSION is not supported.", "Use a TUMBLING or HOPPING window.")
-        kind = self.expect_any("TUMBLING", "HOPPING")
-        self.expect("(", "SIZE")
+        kind = self.expect_any("TUMBLING", "HOPPING", "SESSION")
+        self.expect("(")
+        if kind != "SESSION":
+            self.expect("SIZE")
         size_ms = advance_ms = self.expect_duration_ms()
         if kind == "HOPPING":
             self.expect(",", "ADVANCE", "BY")
             advance_ms = self.expect_duration_ms()
-        grace_ms = self.expect_duration_ms() if self.take(",", "GRACE", "PERIOD") else None
-        if self.take(","):
-            if self.word() == "RETENTION":
-                hint = "Remove RETENTION; to limit how long results are kept, set retention.ms on the result topic."
-                self.fail("RETENTION in a window is not supported.", hint)
-            self.fail_expecting("GRACE PERIOD")
+        grace_ms = retention_ms = None
+        while self.take(","):
+            if retention_ms is None and self.take("RETENTION"):
+                retention_ms = self.expect_duration_ms()
+            elif grace_ms is None and self.take("GRACE", "PERIOD"):
+                grace_ms = self.expect_duration_ms()
+            else:
+                self.fail_expecting("RETENTION or GRACE PERIOD, each at most once")
         self.expect(")")
+        if kind == "SESSION" and not size_ms:
+            raise refusal(position, "The gap of a SESSION window must be above zero.")
         if not 0 < advance_ms <= size_ms:
             raise refusal(position, "A window's SIZE must be above zero, and ADVANCE BY above zero and at most SIZE.")
         if size_ms > advance_ms * MAX_WINDOWS_PER_RECORD:
             message = f"Each record would belong to more than {MAX_WINDOWS_PER_RECORD} windows."
             raise refusal(position, message, "Raise the window's ADVANCE BY, or lower its SIZE.")
-        return WindowClause(size_ms, advance_ms, grace_ms, position)
+        return WindowClause(size_ms, advance_ms, grace_ms, position, kind == "SESSION", retention_ms)
 
     def _key_expressions(self) -> tuple[exp.Expression, ...]:
         """A list, which may stand in parentheses."""

@@ -13,7 +13,7 @@ from logctl.services.sql.model.ksql.expression_parser import cast_node
 from logctl.services.sql.model.ksql.format_properties import inherited_options
 from logctl.services.sql.model.ksql.properties import check_topic_name
 from logctl.services.sql.model.ksql.refusals import refusal
-from logctl.services.sql.model.ksql.relations import RESERVED_COLUMNS, check_relation, refuse_insert
+from logctl.services.sql.model.ksql.relations import RESERVED_COLUMNS, check_relation, check_retention, refuse_insert
 from logctl.services.sql.model.ksql.select_list import OutputColumn
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, TextPosition
 from logctl.services.sql.model.ksql.tokens import repeated_name
@@ -49,7 +49,7 @@ def with_new_sink(
         reason = "a query with GROUP BY or with a table after FROM gives a table, and any other query gives a stream"
         message = f"CREATE {statement.kind} does not fit a query that gives a {plan.sink.kind.lower()}: {reason}."
         raise refusal(position, message, f"Write CREATE {plan.sink.kind}.")
-    if properties.window_size_ms is not None:
+    if properties.window_size_ms is not None or properties.has_sessions:
         message = "WINDOW_TYPE and WINDOW_SIZE cannot be set in CREATE ... AS SELECT: the query determines the window."
         raise refusal(properties.position, message, "Remove WINDOW_TYPE and WINDOW_SIZE from the WITH clause.")
     _check_distinct(columns)
@@ -79,6 +79,7 @@ def with_new_sink(
     )
     check_topic_name(sink.topic, properties.position)
     check_relation(sink, properties.position)
+    check_retention(sink, properties)
     _check_no_loop(plan, sink, properties.position)
     return plan._replace(sink=sink, outputs=tuple(column.value for column in ordered))
 
@@ -91,8 +92,8 @@ def with_existing_sink(
     if "TABLE" in (target.kind, plan.sink.kind):
         subject = target.name if target.kind == "TABLE" else "the result of the query"
         raise refusal(position, f"INSERT INTO ... SELECT works on streams, but {subject} is a table.")
-    if target.window_size_ms != plan.sink.window_size_ms:
-        raise refusal(position, f"The stream {target.name} and the query's result differ in their keys' window size.")
+    if (target.window_size_ms, target.has_sessions) != (plan.sink.window_size_ms, plan.sink.has_sessions):
+        raise refusal(position, f"The stream {target.name} and the query's result differ in their keys' windows.")
     _check_no_loop(plan, target, position)
     _check_distinct(columns)
     selected = {column.name: column for column in columns}

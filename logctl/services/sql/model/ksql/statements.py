@@ -40,6 +40,8 @@ class WithProperties:
     timestamp_column: str | None = None
     timestamp_format: str | None = None
     window_size_ms: int | None = None
+    has_sessions: bool = False
+    retention_ms: int | None = None
     key_options: FormatOptions = field(default=FormatOptions())
     value_options: FormatOptions = field(default=FormatOptions())
     position: TextPosition = field(default=TextPosition(), compare=False)
@@ -81,10 +83,14 @@ class JoinClause:
 
 @dataclass(frozen=True)
 class WindowClause:
+    """The size and the advance of a session are its gap."""
+
     size_ms: int
     advance_ms: int
     grace_ms: int | None
     position: TextPosition
+    is_session: bool = False
+    retention_ms: int | None = None
 
 
 @dataclass(frozen=True)

@@ -36,7 +36,7 @@ class _NoColumns:
 def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) -> str:
     """A SELECT for `RowEncoder`: the relation's columns, ROWTIME and `_is_tombstone`. ROWTIME is `now_ms` unless the
     statement gives it. Raises UsageError. The SELECT itself can fail, as on a division by zero."""
-    if relation.window_size_ms is not None:
+    if relation.is_windowed:
         raise UsageError(f"INSERT INTO {relation.name}, which has windowed keys, is not supported.")
     refuse_insert(relation, is_query=False)
     headers = dict(relation.header_columns)
