@@ -58,7 +58,8 @@ class QueryTotals(NamedTuple):
 
 class QueryCheckpoint(NamedTuple):
     """`sink_id`: the id of the topic that has the results. Only a query that began with version 1 has a
-    `fingerprint`, until its changelog is complete: a rebuild from the inputs must reproduce the fingerprint."""
+    `fingerprint`, until its changelog is complete: a rebuild from the inputs must reproduce the fingerprint.
+    `sink_partitions`: how many of that topic's partitions get results; 0 until the query has run."""
 
     partitions: Mapping[TopicPartition, PartitionProgress]
     sink_id: str
@@ -69,6 +70,7 @@ class QueryCheckpoint(NamedTuple):
     fingerprint: StateFingerprint | None = None
     totals: QueryTotals = QueryTotals()
     changelog: ChangelogPosition | None = None
+    sink_partitions: int = 0
 
     @property
     def offsets(self) -> dict[TopicPartition, int]:
@@ -118,7 +120,8 @@ def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryC
             partition: PartitionProgress(*(int(document[name]) for name in PartitionProgress._fields))
             for partition, document in documents.items()
         }
-        fields = {name: head[name] for name in QueryCheckpoint._fields if name != "changelog"}
+        fields = {name: head[name] for name in QueryCheckpoint._fields if name not in ("changelog", "sink_partitions")}
+        fields["sink_partitions"] = int(head.get("sink_partitions", 0))
         fields |= {"partitions": partitions, "totals": QueryTotals(**head["totals"])}
         fields["fingerprint"] = head["fingerprint"] and StateFingerprint(*head["fingerprint"])
         fields["changelog"] = head.get("changelog") and ChangelogPosition.from_json(head["changelog"])

@@ -101,13 +101,17 @@ class QueryCommitter:
         return uuid_text(topic.topic_id), len(topic.partitions)
 
     def check_sink(self, checkpoint: QueryCheckpoint) -> int:
-        """Returns the number of partitions. A producer would create a missing topic, with the default settings."""
+        """Return the number of partitions that get results. A table leaves added partitions empty: a key that moved
+        would keep an old row in its former partition. A producer would create a missing topic, with the default
+        settings."""
         sink_id, partitions_count = self._describe_sink()
         if sink_id != checkpoint.sink_id and checkpoint.sink_id != uuid_text(bytes(16)):
             raise QueryFailed(
                 f"the query's result topic {self._query.sink.topic} was deleted and created again, and lacks earlier "
                 "results"
             )
+        if self._query.sink.kind == "TABLE" and checkpoint.sink_partitions:
+            return min(checkpoint.sink_partitions, partitions_count)
         return partitions_count
 
     @property

@@ -137,7 +137,8 @@ class QueryRun:
             self._open_pipeline(store)
         if recovery is QueryRecovery.RESTORE_OFFSETS:
             announce(None, "the query's committed offsets were deleted or reset; restoring them from the local state")
-        self._committer.check_sink(self.checkpoint)
+        partitions_count = self._committer.check_sink(committed or self.checkpoint)
+        self.checkpoint = self.checkpoint._replace(sink_partitions=partitions_count)
         if not self._check_changelog((committed or self.checkpoint).step):
             announce(None, f"{self._changelog.lost().message}; the query continues with its local state")
             self.checkpoint = self.checkpoint._replace(changelog=None)
@@ -309,6 +310,7 @@ class QueryRun:
             result.watermark_ms,
             totals=_added(before.totals, result, records),
             changelog=position,
+            sink_partitions=before.sink_partitions,
         )
         if position is not None and position.complete is not None:
             self._fingerprints = None

@@ -14,6 +14,7 @@ import pytest
 from support.clusters.engines import started
 from support.clusters.sql_service import PATIENCE_S, SQL_NODE_SETTINGS, SqlServiceProcess, SqlTopics
 from support.generators.sql_oracle import START_MS, OracleEvent
+from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
 from logctl.services.sql.admin import push
@@ -220,3 +221,22 @@ def test_the_status_names_the_paused_writer_that_holds_a_query_back(topics: SqlT
         topics.logctl("query", "resume", copy.id)
         topics.wait_for(join, state="running", written=1)
     assert case.results() == [7]
+
+
+def test_a_key_of_a_table_stays_in_its_partition_when_the_topic_grows(topics: SqlTopics, tmp_path: Path) -> None:
+    keys = [f"k{number}" for number in range(12)]
+    with ChainCase(topics, tmp_path, "CREATE TABLE R# AS SELECT id, COUNT(*) AS n FROM S# GROUP BY id;") as case:
+        run, table = case.open(0), f"R{case.number}"
+        for count in (1, 2, 3):
+            topics.produce(OracleEvent(f"S{case.number}", 0, ms(0), key, {"v": 0}) for key in keys)
+            read(run, count * len(keys))
+            if count == 1:
+                topics.logctl("topic", "alter", table, "--partitions", "3")
+            elif count == 2:
+                run.close()
+                shutil.rmtree(tmp_path / case.queries[0].id)
+                run = case.open(0)
+        wait_until(lambda: len(topics.records(table)) == 3 * len(keys), "all results", PATIENCE_S)
+        partitions = topics.logctl("sql", f"SELECT DISTINCT _partition AS p FROM topic({table})", "-o", "json").json
+        assert sorted(row["p"] for row in partitions["rows"]) == [0, 1]
+        assert topics.logctl("sql", f"SELECT DISTINCT n FROM {table}", "-o", "json").json["rows"] == [{"N": 3}]
