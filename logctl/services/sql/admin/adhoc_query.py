@@ -3,7 +3,7 @@
 Theory of operation. Each name in FROM becomes a view over a stream of typed rows, which is fetched while DuckDB runs.
 The result goes into a table, which spills to disk, and is handed out only when it is complete. So an attempt can be
 repeated without a trace: that happens when a record does not fit the columns that the sample gave. All attempts read
-up to the same end offsets.
+up to the same end offsets. In a query that reads a stream or table, expressions have KSQL's meaning.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from logctl.client.read_errors import OffsetsGone
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
+from logctl.services.sql.admin.pull_attempts import ROW_FAILURES, PullAttempts, with_common_conditions
 from logctl.services.sql.admin.topic_source import AdhocSource, ColumnsChanged, TopicSource
 from logctl.services.sql.model.adhoc.added_functions import function_definitions
 from logctl.services.sql.model.adhoc.failures import adhoc_failure, quoting_hints
@@ -115,6 +116,8 @@ def _sources(
     """By `TableReference.start`. Files are left to DuckDB."""
     sources: dict[int, AdhocSource] = {}
     fields: dict[str, TopicFields] = {}
+    named = (table for table in syntax.tables if not (table.function or syntax.is_string(table)))
+    relations = {table.start: declared(table.name) for table in named}
     for table in syntax.tables:
         if syntax.is_string(table) and not table.function:
             if not {table.name, os.path.abspath(table.name)} & set(reads.options.allowed_files):
@@ -123,7 +126,8 @@ def _sources(
                     "to query a file, name it with --allow-file; to query a topic, write its name in double quotes",
                 )
             continue
-        if not table.function and (relation := declared(table.name)) is not None:
+        table = with_common_conditions(table) if any(relations.values()) else table
+        if (relation := relations.get(table.start)) is not None:
             from logctl.services.sql.admin.declared_source import DeclaredSource
 
             sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax)
@@ -141,17 +145,21 @@ def _compute(
     sources: dict[int, AdhocSource],
 ) -> None:
     """Fill the result table. Each repetition follows a wider type or a new column, so the attempts come to an end."""
-    deletions = 0
+    deletions, is_topic = 0, [isinstance(source, TopicSource) for source in sources.values()]
+    pull = None if all(is_topic) else PullAttempts(is_strict=reads.options.strict, has_topics=any(is_topic))
     while True:
         try:
             try:
-                return _attempt(reads, database.cursor(), syntax, sources)
+                return _attempt(reads, database.cursor(), syntax, sources, pull)
             except duckdb.BinderException as error:
                 only_undecided = not DuckDbFault.UNKNOWN_COLUMN.found_in(error)
                 if not any(source.search_fields(only_undecided=only_undecided) for source in sources.values()):
                     raise
         except ColumnsChanged:
             pass
+        except ROW_FAILURES as error:
+            if pull is None or not pull.tolerates(error):
+                raise
         except OffsetsGone as gone:
             deletions += 1
             if deletions > _MOST_DELETIONS or reads.options.strict:
@@ -164,6 +172,7 @@ def _attempt(
     connection: duckdb.DuckDBPyConnection,
     syntax: AdhocSyntax,
     sources: dict[int, AdhocSource],
+    pull: PullAttempts | None,
 ) -> None:
     with closing(connection):
         connection.execute("BEGIN")
@@ -176,9 +185,9 @@ def _attempt(
 
         def statements() -> Iterator[str]:
             yield from (*definitions, *function_definitions(query))
-            select, notices = with_offsets(connection, query)
+            select, notices = with_offsets(connection, pull.translated(connection, query) if pull else query)
             yield from (f"CREATE TABLE {_RESULT} AS FROM (\n{select}\n)", "COMMIT")
-            reads.notices |= dict.fromkeys(notices)
+            reads.notices |= dict.fromkeys([*notices, *(pull.notices if pull else ())])
 
         feeds = {f"rows {start}": plan.feed for start, plan in plans.items()}
         run_streamed(connection, statements(), feeds, reads.turn)

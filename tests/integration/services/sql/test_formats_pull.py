@@ -137,11 +137,29 @@ def test_a_mask_may_spell_a_field_as_sql_shows_it(operator, counts, emit):
     assert asked(operator, text, masks=("value:$.N",), from_beginning=True)[0] == [("k5", None)]
 
 
-def test_a_function_of_ksql_in_an_adhoc_query_is_explained(operator, counts):
-    said = operator.sql("SELECT TIMESTAMPTOSTRING(ROWTIME, 'HH:mm') FROM counts", code=2).err
-    assert "TIMESTAMPTOSTRING is a KSQL function" in said
+def test_expressions_have_the_meaning_of_ksql_if_the_query_reads_a_stream_or_table(operator, counts):
+    def answer(text: str) -> tuple[list[dict], list[str]]:
+        document = operator.sql(text, "-o", "json").json
+        return document["rows"], document["notices"]
+
+    text = "SELECT TIMESTAMPTOSTRING(ROWTIME, 'HH:mm') AS t, n / 2 AS h FROM counts WHERE k = 'k3'"
+    assert answer(text) == ([{"t": "00:00", "h": 0}], [])
+    assert answer("SELECT min(n) / 2 AS h FROM topic(counts)") == ([{"h": 0.5}], [])
+    rows, [notice] = answer("SELECT t.n / 2 AS h FROM topic(counts) t JOIN counts ON _key = k WHERE k = 'k3'")
+    assert (rows, "operator /" in notice) == ([{"h": 0}], True)
+    assert answer("SELECT count(*) AS c FROM topic(counts), counts WHERE _offset < CAST(0.9 AS INT)")[0] == [{"c": 0}]
+    assert answer("SELECT min(_offset) AS o FROM topic(counts), counts WHERE _offset >= 0.9::INT")[0] == [{"o": 0}]
+    refused = "SELECT TIMESTAMPTOSTRING(1, 'HH:mm') FROM topic(counts)"
+    assert "TIMESTAMPTOSTRING is a KSQL function" in operator.sql(refused, code=2).err
+    assert "TOPK is a KSQL aggregate" in operator.sql("SELECT TOPK(n, 2) FROM counts", code=2).err
     assert "KSQL" not in operator.sql("SELECT nothing_like_it(n) FROM counts", code=2).err
-    assert asked(operator, "SELECT strftime(epoch_ms(ROWTIME), '%H:%M') FROM counts LIMIT 1")[0] == [("00:00",)]
+
+
+def test_a_failed_calculation_is_null_with_a_notice_unless_the_query_is_strict(operator, counts):
+    text = "SELECT CAST(k AS INT) AS i, n AS n FROM counts WHERE k = 'k3'"
+    answer = operator.sql(text, "-o", "json").json
+    assert (answer["rows"], "failed calculation" in answer["notices"][0]) == ([{"i": None, "n": 1}], True)
+    assert "--strict" in operator.sql(text, "--strict", code=1).err
 
 
 def test_a_declaration_is_repeated_after_its_schema_has_evolved(node, operator):

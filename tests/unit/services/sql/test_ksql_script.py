@@ -57,9 +57,7 @@ def test_an_adhoc_query_is_a_select_without_emit(text, expected):
     ("text", "expected"),
     [
         ('SELECT `a``b"c`, address->city, x[1]->`y` FROM `t`', 'SELECT "a`b""c", address.city, x[1]."y" FROM "t"'),
-        ("WHERE t.WINDOWSTART >= '1970-01-01T00:00:01'", "WHERE t.WINDOWSTART >= (1000)"),
-        ("WHERE '1970-01-01T02:00:00+0100' < t.windowend", "WHERE (3600000) < t.windowend"),
-        ("WHERE ROWTIME NOT BETWEEN '1970' AND '1970-01-02'", "WHERE ROWTIME NOT BETWEEN (0) AND (86400000)"),
+        ("SELECT s->*, MAP('a' := t.x)['a']", """SELECT s.*, KSQL_EXPRESSION('MAP(''a'' := t.x)', "T"."X")['a']"""),
     ],
 )
 def test_spellings_of_ksql_in_a_pull_query_are_rewritten(text, expected):
@@ -71,7 +69,7 @@ def test_spellings_of_ksql_in_a_pull_query_are_rewritten(text, expected):
     [
         "SELECT j->'a', j->0, j->>b, j->lower(p), j->(p), '`a`->b' -- `x`",
         "SELECT list_transform(l, x -> x + 1)",
-        "WHERE day = '2024-01-01' AND ROWTIME > 'soon' AND a BETWEEN '2020' AND '2021'",
+        "SELECT map(['a'], [f(b := 1)]), CAST(x AS STRUCT(a INT)), sum(x) FILTER (WHERE y = ' = > ')",
     ],
 )
 def test_the_sql_of_duckdb_stays_as_it_is(text):

@@ -22,7 +22,6 @@ _RESERVED_WORDS: Final = "SELECT list(keyword_name) FROM duckdb_keywords() WHERE
 
 def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
     """`remarks`: about the types of fields, which may explain the error."""
-    text = str(error)
     if isinstance(error, duckdb.OutOfMemoryException) or DuckDbFault.OUT_OF_MEMORY.found_in(error):
         return OperationFailed(
             "the query needs more memory than its limit, or more temporary disk space than is free",
@@ -30,22 +29,18 @@ def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
         )
     if isinstance(error, duckdb.PermissionException):
         return UsageError(
-            f"a query may read only files given with --allow-file: {_sentence(text).partition(' - ')[0]}",
+            f"a query may read only files given with --allow-file: {failure_sentence(error).partition(' - ')[0]}",
             "to let the query read a file, name the file with --allow-file",
         )
-    if (unknown := DuckDbFault.UNKNOWN_FUNCTION.found_in(error)) and _is_ksql_function(name := unknown["name"].upper()):
-        return UsageError(
-            f"{name} is a KSQL function, but a SELECT without EMIT runs in DuckDB and accepts only DuckDB's functions",
-            f"replace {name} with a DuckDB function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text; "
-            "or, to use KSQL's functions, add EMIT CHANGES to a SELECT from a declared stream or table",
-        )
+    if (unknown := DuckDbFault.UNKNOWN_FUNCTION.found_in(error)) and (refusal := _of_ksql(unknown["name"].upper())):
+        return refusal
     if (column := DuckDbFault.UNKNOWN_COLUMN.found_in(error)) and column["hidden"]:
         return UsageError(f'Referenced column "{column["hidden"]}" not found in FROM clause!', "; ".join(remarks))
     if isinstance(error, _MISTAKES):
-        if _TYPOGRAPHIC_QUOTE.search(_sentence(text)):
+        if _TYPOGRAPHIC_QUOTE.search(failure_sentence(error)):
             remarks = ["SQL does not take typographic quotes: write 'text' and \"name\"", *remarks]
-        return UsageError(_sentence(text), "; ".join(remarks))
-    return OperationFailed(f"the query failed: {_sentence(text)}", "; ".join(remarks))
+        return UsageError(failure_sentence(error), "; ".join(remarks))
+    return OperationFailed(f"the query failed: {failure_sentence(error)}", "; ".join(remarks))
 
 
 def quoting_hints(database: duckdb.DuckDBPyConnection, select: str) -> list[str]:
@@ -60,14 +55,29 @@ def quoting_hints(database: duckdb.DuckDBPyConnection, select: str) -> list[str]
     ]
 
 
-def _is_ksql_function(name: str) -> bool:
-    from logctl.services.sql.model.ksql.functions import AGGREGATES, FUNCTIONS
+def _of_ksql(name: str) -> UsageError | None:
+    """Return the refusal of a function that only KSQL has."""
+    from logctl.services.sql.model.ksql.aggregate_functions import AGGREGATE_FORMS
+    from logctl.services.sql.model.ksql.functions import FUNCTIONS
+    from logctl.services.sql.model.ksql.pull_text import KSQL_CALL
 
-    return name in FUNCTIONS or name in AGGREGATES
+    if name in AGGREGATE_FORMS:
+        return UsageError(
+            f"{name} is a KSQL aggregate, but a SELECT without EMIT has DuckDB's aggregates",
+            "use count(DISTINCT x), list(x), max(x, n) or arg_max(x, ROWOFFSET); or add GROUP BY and EMIT CHANGES",
+        )
+    if name not in FUNCTIONS and name != KSQL_CALL:
+        return None
+    subject = "the query has KSQL's syntax" if name == KSQL_CALL else f"{name} is a KSQL function"
+    return UsageError(
+        f"{subject}, but a query of topics alone has only DuckDB's SQL",
+        "declare a stream over the topic with CREATE STREAM, or use DuckDB's functions, such as "
+        "strftime(_timestamp, '%H:%M') for a time as text",
+    )
 
 
-def _sentence(text: str) -> str:
+def failure_sentence(error: Exception) -> str:
     """On one line, without the error's class, the list of all overloads, and the excerpt of the rewritten query."""
-    text = re.split(r"\n\s*(?:LINE \d+:|Candidate functions:|Candidate bindings:)", text)[0]
+    text = re.split(r"\n\s*(?:LINE \d+:|Candidate functions:|Candidate bindings:)", str(error))[0]
     text = re.sub(r"^[A-Z][A-Za-z ]* Error: ", "", text)
     return "; ".join(filter(None, map(str.strip, text.splitlines())))[:_LONGEST_MESSAGE]

@@ -2,66 +2,84 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
+from itertools import islice
 from typing import Final
 
-from logctl.services.sql.model.database import quote_name
+from logctl.services.sql.model.database import quote_name, quote_text
 from logctl.services.sql.model.ksql.script import Lexeme, lexemes
 
-_TIME_COLUMNS: Final = ("ROWTIME", "WINDOWSTART", "WINDOWEND")
-_COMPARISON_SYMBOLS: Final = ("<", ">", "=", "!")
+KSQL_CALL: Final = "KSQL_EXPRESSION"
+"""Stands for an expression that DuckDB cannot parse. The arguments are the expression's text and its columns."""
+_KSQL_SYNTAX: Final = {
+    **dict.fromkeys(("MAP", "STRUCT"), re.compile(" : = ")),
+    **dict.fromkeys(("TRANSFORM", "FILTER", "REDUCE"), re.compile(" = > ")),
+    "CAST": re.compile(r" AS (ARRAY|MAP|STRUCT) < "),
+}
+"""By the word before a parenthesis: what only KSQL has directly inside the parentheses."""
 
 
 def pull_query_text(text: str) -> str:
-    """Rewrites three forms, and leaves all other text as it is:
+    """Rewrites three forms, and leaves all other text as it is. Raises UsageError.
 
     - a name in backticks, which DuckDB does not accept;
-    - `->` before a name, which reads a field. DuckDB's `->` before a string, a number or parentheses reads JSON;
-    - a time in quotes that is compared with ROWTIME, WINDOWSTART or WINDOWEND, which are milliseconds since 1970.
+    - `->` before a name or `*`, which reads fields. DuckDB's `->` before a string, a number or parentheses reads JSON;
+    - KSQL's constructors, casts to nested types and lambda functions, which become a `KSQL_CALL`.
     """
     found = list(lexemes(text))
-    words = [lexeme.text.upper() for lexeme in found]
     pieces, copied = [], 0
     for index, lexeme in enumerate(found):
-        replacement = None
+        end = lexeme.end
+        if lexeme.start < copied:
+            continue
         if lexeme.kind == "backticks":
             replacement = quote_name(lexeme.text[1:-1].replace("``", "`"))
         elif lexeme.text == "->" and _reads_field(found, index):
             replacement = "."
-        elif lexeme.text.startswith("'") and lexeme.kind == "string" and _is_time_operand(words, index):
-            from logctl.services.sql.model.ksql.literals import (
-                instant_ms,  # loads sqlglot, which other ad-hoc queries do without
-            )
-
-            time_ms = instant_ms(lexeme.text[1:-1])
-            replacement = None if time_ms is None else f"({time_ms})"
-        if replacement is not None:
-            pieces += [text[copied : lexeme.start], replacement]
-            copied = lexeme.end
+        elif closing := _end_of_ksql_syntax(found, index):
+            replacement, end = _ksql_call(text, lexeme.start, closing.end), closing.end
+        else:
+            continue
+        pieces += [text[copied : lexeme.start], replacement]
+        copied = end
     return "".join(pieces) + text[copied:]
+
+
+def _end_of_ksql_syntax(found: Sequence[Lexeme], index: int) -> Lexeme | None:
+    """Return the closing parenthesis if a call that only KSQL can parse begins at the index."""
+    pattern = _KSQL_SYNTAX.get(found[index].text.upper())
+    if pattern is None or [lexeme.text for lexeme in found[index + 1 : index + 2]] != ["("]:
+        return None
+    depth, words = 0, []
+    for lexeme in islice(found, index + 1, None):
+        depth += (lexeme.text == "(") - (lexeme.text == ")")
+        if depth == 0:
+            return lexeme if pattern.search(" ".join(words)) else None
+        if depth == 1:
+            words.append(lexeme.text.upper() if lexeme.kind in ("word", "symbol") else "_")
+    return None
+
+
+def _ksql_call(text: str, start: int, end: int) -> str:
+    from sqlglot import exp  # other ad-hoc queries do without sqlglot
+
+    from logctl.services.sql.model.ksql.expression_parser import ExpressionParser
+
+    padded = re.sub(".", " ", text[:start]) + text[start:end]  # for the line and column of a refusal
+    columns = ExpressionParser(padded).expect_expression().find_all(exp.Column)
+    names = dict.fromkeys(".".join(map(quote_name, filter(None, (column.table, column.name)))) for column in columns)
+    return f"{KSQL_CALL}({', '.join([quote_text(text[start:end]), *names])})"
 
 
 def _reads_field(found: Sequence[Lexeme], index: int) -> bool:
     if not 0 < index < len(found) - 1:
         return False
     owner, field = found[index - 1], found[index + 1]
+    if field.text == "*":
+        return True
     is_name = field.kind in ("backticks", "quoted") or (field.kind == "word" and not field.text[0].isdigit())
     is_call = index + 2 < len(found) and found[index + 2].text == "("
     # In `x -> x + 1`, the arrow is a lambda function in DuckDB's older syntax.
     is_lambda = owner.text.upper() == field.text.upper() and owner.end < found[index].start
     return is_name and not is_call and not is_lambda
-
-
-def _is_time_operand(words: Sequence[str], index: int) -> bool:
-    def word(at: int) -> str:
-        return words[at].strip('`"') if 0 <= at < len(words) else ""
-
-    for step in (-1, 1):
-        at = index + step
-        while word(at) in _COMPARISON_SYMBOLS:
-            at += step
-        column = at + 2 if step == 1 and word(at + 1) == "." else at
-        if at != index + step and word(column) in _TIME_COLUMNS:
-            return True
-    between = index - 3 if word(index - 1) == "AND" else index - 1
-    return word(between) == "BETWEEN" and word(between - 1 - (word(between - 1) == "NOT")) in _TIME_COLUMNS
