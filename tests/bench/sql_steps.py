@@ -1,6 +1,6 @@
-"""CPU time of a continuous query's step, with its commit and its encoded output, as the state grows tenfold.
+"""CPU time of a continuous query's step, with its commit, output and changelog entry, as the state grows tenfold.
 
-    PYTHONPATH=tests python tests/bench/sql_steps.py [--keys 100000] [--records 100] [QUERY ...]
+    PYTHONPATH=tests python tests/bench/sql_steps.py [--keys 100000] [--records 100] [--no-changelog] [QUERY ...]
 
 The goal: a step with ten times the state takes at most 1.5 times as long. No cluster is involved."""
 
@@ -13,6 +13,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from support.fakes.sql_changelog import LoggedQuery
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
 from support.generators.sql_oracle import CASES, START_MS, OracleEvent
 
@@ -42,24 +43,24 @@ def event(topic: str, number: int, time_ms: int) -> OracleEvent:
 def cpu_s(query: SteppedQuery, events: list[OracleEvent]) -> float:
     chunks = query.chunks(events)
     started_s = time.process_time()
-    query.database.begin()
-    query.pipeline.step(chunks, query.partitions)
+    query.run_step(chunks)
     query.pipeline.records()
-    query.database.commit()
     return time.process_time() - started_s
 
 
-def measure(select: str, sizes: tuple[int, ...], records: int) -> list[float]:
+def measure(select: str, sizes: tuple[int, ...], records: int, kind: type[SteppedQuery]) -> list[float]:
     """The median step in ms for each number of keys. The steps alternate, so that other load affects all sizes."""
     plan = plan_of_text(f"CREATE {'TABLE' if 'GROUP BY' in select else 'STREAM'} result AS {select}")
     topics = [relation.topic for relation in plan.inputs]
     rng = random.Random(1)
     with tempfile.TemporaryDirectory() as folder:
-        queries = {keys: SteppedQuery(plan, Path(folder, str(keys)), file=Path(folder, f"{keys}.db")) for keys in sizes}
+        queries = {keys: kind(plan, Path(folder, str(keys)), file=Path(folder, f"{keys}.db")) for keys in sizes}
         steps_s: dict[int, list[float]] = {keys: [] for keys in sizes}
         for keys, query in queries.items():
             for first in range(0, keys, FILL_RECORDS):
                 query.step([event(topics[-1], n, START_MS) for n in range(first, min(first + FILL_RECORDS, keys))])
+            while isinstance(query, LoggedQuery) and query.changelog.is_copying:
+                query.step()
             query.database.execute("CHECKPOINT")
         for step in range(STEPS):
             for keys, query in queries.items():
@@ -75,9 +76,11 @@ def main() -> None:
     parser.add_argument("queries", nargs="*", default=list(QUERIES), metavar="QUERY", help=", ".join(QUERIES))
     parser.add_argument("--keys", type=int, default=100_000, help="keys in the smaller state")
     parser.add_argument("--records", type=int, default=100, help="records in a step")
+    parser.add_argument("--no-changelog", action="store_true", help="as for a push query")
     arguments = parser.parse_args()
+    kind = SteppedQuery if arguments.no_changelog else LoggedQuery
     for name in arguments.queries:
-        small_ms, large_ms = measure(QUERIES[name], (arguments.keys, arguments.keys * 10), arguments.records)
+        small_ms, large_ms = measure(QUERIES[name], (arguments.keys, arguments.keys * 10), arguments.records, kind)
         verdict = "met" if large_ms <= GOAL_RATIO * small_ms else "missed"
         print(f"{name:12} {small_ms:6.1f} ms, tenfold {large_ms:6.1f} ms: {verdict}")
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
 from support.fakes.sql_steps import SteppedQuery
-from support.generators.sql_oracle import OracleEvent
 
 from logctl.services.sql.model.continuous.changelog import ChangelogWriter
 from logctl.services.sql.model.continuous.changelog_entries import restore_state
@@ -20,6 +19,10 @@ class MemoryChangelog:
         self.step = self.snapshots = 0
         self._writer = ChangelogWriter(database, changes)
         self.position = self._writer.first_position("topic")
+
+    @property
+    def is_copying(self) -> bool:
+        return self.position.snapshot is not None or self._writer.is_snapshot_due(self.position)
 
     def before_step(self) -> None:
         self.step += 1
@@ -48,10 +51,10 @@ class LoggedQuery(SteppedQuery):
         super().__init__(*arguments, **options)
         self.changelog = MemoryChangelog(self.database, self.pipeline.state_changes)
 
-    def step(self, events: Sequence[OracleEvent] = (), idle=(), **options) -> StepResult:
+    def run_step(self, chunks, idle=(), **options) -> StepResult:
         self.database.begin()
         self.changelog.before_step()
-        result = self.pipeline.step(self.chunks(events), self.partitions, idle, **options)
+        result = self.pipeline.step(chunks, self.partitions, idle, **options)
         self.changelog.after_step()
         self.database.commit()
         return result

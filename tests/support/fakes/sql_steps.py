@@ -60,8 +60,11 @@ class SteppedQuery:
         return chunks
 
     def step(self, events: Sequence[OracleEvent] = (), idle=(), **options) -> StepResult:
+        return self.run_step(self.chunks(events), idle, **options)
+
+    def run_step(self, chunks: dict[str, list[RecordChunk]], idle=(), **options) -> StepResult:
         self.database.begin()
-        result = self.pipeline.step(self.chunks(events), self.partitions, idle, **options)
+        result = self.pipeline.step(chunks, self.partitions, idle, **options)
         self.database.commit()
         return result
 
