@@ -73,7 +73,7 @@ def _changelog_text(item: Mapping[str, Any]) -> str | None:
     if item["is_state_saved"] is None:
         return None
     size = "" if item["changelog_bytes"] is None else f", {size_text(item['changelog_bytes'])}"
-    return f"topic {item['changelog_topic']}{size}{'' if item['is_state_saved'] else ', does not have the whole state'}"
+    return f"topic {item['changelog_topic']}{size}, {'complete' if item['is_state_saved'] else 'incomplete'}"
 
 
 def _headline(item: Mapping[str, Any]) -> str:

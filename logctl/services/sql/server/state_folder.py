@@ -145,7 +145,6 @@ class QueryStore:
         folder.mkdir(exist_ok=True, mode=0o700)
         self.outbox = ResultOutbox(folder)
         self.download = folder / "changelog"
-        self.download.unlink(missing_ok=True)
         self.damage: str | None = None
         self._folder = folder
         self._file = folder / "state.duckdb"
@@ -194,4 +193,5 @@ class QueryStore:
 
     def close(self) -> None:
         """An open transaction is rolled back."""
+        self.download.unlink(missing_ok=True)
         self.database.close()

@@ -20,6 +20,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.client.positions import ranges
+from logctl.client.service_topics import recognise_topics
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError
@@ -225,7 +226,9 @@ def test_a_damaged_database_is_restored_although_the_input_has_expired(case_of) 
     case.send(case.s, "a")
     case.run_until(3)
     assert "damaged" in case.messages[0]
-    assert case.query.changelog_topic in case.messages[1]
+    assert (topic := case.query.changelog_topic) in case.messages[1]
+    with case.topics.cluster() as cluster:
+        assert recognise_topics(cluster, [topic], Deadline(PATIENCE_S))[topic].is_certain  # so no mirror copies it
     assert case.results() == [("a", 2), ("a", 3)]
 
 
