@@ -25,7 +25,6 @@ from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.column_types import INTEGER_BITS
 from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
-from logctl.services.sql.model.formats.rules import WINDOW_BYTES
 from logctl.services.sql.model.ksql.pull_text import pull_query_text
 from logctl.services.sql.model.ksql.script import lexemes
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
@@ -63,7 +62,9 @@ def wanted_keys(database: duckdb.DuckDBPyConnection, relation: SqlRelation, tabl
     rows = ", ".join(f"({', '.join(row)}, 0, true)" for row in itertools.product(*values))
     names = ", ".join(quote_name(column.name) for column in relation.key_columns)
     database.execute(f"CREATE OR REPLACE TEMP VIEW wanted_keys ({names}, ROWTIME, _is_tombstone) AS VALUES {rows}")
-    only_key = relation._replace(columns=relation.key_columns, value_format="NONE", window_size_ms=None)
+    only_key = relation._replace(
+        columns=relation.key_columns, value_format="NONE", window_size_ms=None, has_sessions=False
+    )
     return {record.key or b"" for record in RowEncoder(only_key, None).encode(database, "wanted_keys")}
 
 
@@ -87,7 +88,7 @@ def chunks_with_keys(
 ) -> Iterator[RecordChunk]:
     """At least the records of `spans` that the rows with these keys depend on."""
     unread = dict(spans)
-    if relation.kind == "TABLE" and relation.window_size_ms is None:
+    if relation.kind == "TABLE" and not relation.is_windowed:
         numbers = {topic_partition(relation, key, partition_count) for key in keys}
         missing, is_hashed = set(keys), True
         for chunk in read({place: unread.pop(place) for place in spans if place[1] in numbers}):
@@ -111,8 +112,7 @@ def _selected(relation: SqlRelation, chunk: RecordChunk, keys: set[bytes]) -> It
     if relation.key_format != "KAFKA":
         yield chunk
         return
-    suffix_bytes = 0 if relation.window_size_ms is None else WINDOW_BYTES
-    is_wanted = np.logical_or.reduce([_has_key(chunk.keys, key, suffix_bytes) for key in keys])
+    is_wanted = np.logical_or.reduce([_has_key(chunk.keys, key, relation.window_bytes) for key in keys])
     if is_wanted.any():
         yield chunk.selected(is_wanted)
 

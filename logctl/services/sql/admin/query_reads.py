@@ -102,7 +102,7 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
 def _has_late_records(query: QueryDefinition) -> bool:
     """Whether the query has windows or joins two streams. Planning the statement would need the extra `sql`."""
     is_stream_join = sum(relation.kind == "STREAM" for relation in query.inputs) > 1
-    return is_stream_join or (query.sink.window_size_ms is not None and query.inputs[0].window_size_ms is None)
+    return is_stream_join or (query.sink.is_windowed and query.sink.kind != query.inputs[0].kind)
 
 
 def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryCondition:

@@ -127,7 +127,7 @@ def _column_rows(relation: SqlRelation) -> Iterator[SqlRow]:
     for name, kind, is_key in relation.columns:
         roles = [key] * is_key + headers.get(name, []) + ["timestamp"] * (name == relation.timestamp_column)
         yield name, kind, ", ".join(roles) or None
-    if relation.window_size_ms is not None:
+    if relation.is_windowed:
         yield from ((name, "BIGINT", "window") for name in ("WINDOWSTART", "WINDOWEND"))
 
 
