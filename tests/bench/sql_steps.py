@@ -15,7 +15,8 @@ from pathlib import Path
 
 from support.fakes.sql_changelog import LoggedQuery
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
-from support.generators.sql_oracle import CASES, START_MS, OracleEvent
+from support.generators.sql_cases import CASES
+from support.generators.sql_oracle import START_MS, OracleEvent
 
 GOAL_RATIO = 1.5
 STEPS = 15

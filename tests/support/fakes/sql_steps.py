@@ -15,13 +15,14 @@ from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.ksql.parsing import parse_statement
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation
+from logctl.services.sql.model.ksql.rules import QueryRules
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 
-def plan_of_text(statement: str, declared: Sequence[str] = ()) -> QueryPlan:
+def plan_of_text(statement: str, declared: Sequence[str] = (), rules: QueryRules | None = None) -> QueryPlan:
     """Over the oracle's streams and table, and the relations that `declared` adds."""
     relations = [declared_relation(parse_statement(text), None) for text in (*declarations(), *declared)]
-    return plan_query(parse_statement(statement), {relation.name: relation for relation in relations})
+    return plan_query(parse_statement(statement), {relation.name: relation for relation in relations}, rules)
 
 
 class SteppedQuery:

@@ -2,5 +2,6 @@
 
 from support.generators import sql_oracle
 from support.generators.sql_aggregate_oracle import AGGREGATE_CASES
+from support.generators.sql_join_oracle import JOIN_CASES
 
-CASES = sql_oracle.CASES | AGGREGATE_CASES
+CASES = sql_oracle.CASES | AGGREGATE_CASES | JOIN_CASES

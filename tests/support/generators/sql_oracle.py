@@ -24,7 +24,12 @@ from typing import Any, NamedTuple
 START_MS = 1_700_000_000_000
 GRACE_MS = 3000
 PARTITIONS = 3
-FIELDS = {"orders": ("customer", "item", "amount"), "payments": ("paid",), "customers": ("region", "credit")}
+FIELDS = {
+    "orders": ("customer", "item", "amount"),
+    "payments": ("paid",),
+    "customers": ("region", "credit"),
+    "cards": ("holder", "points"),
+}
 
 
 class OracleEvent(NamedTuple):
@@ -49,6 +54,7 @@ def declarations(topic_prefix: str = "") -> list[str]:
     columns = {
         "STREAM orders": "id VARCHAR KEY, customer VARCHAR, item VARCHAR, amount INT",
         "STREAM payments": "id VARCHAR KEY, paid INT",
+        "TABLE cards": "id VARCHAR PRIMARY KEY, holder VARCHAR, points INT",
         "TABLE customers": "id VARCHAR PRIMARY KEY, region VARCHAR, credit INT",
     }
     return [
@@ -138,13 +144,14 @@ def _database(events: Sequence[OracleEvent]) -> sqlite3.Connection:
         )
         timed = f"SELECT *, max(t) OVER (PARTITION BY p ORDER BY n) AS seen FROM all_{topic}"
         database.execute(f"CREATE TABLE {topic} AS SELECT * FROM ({timed}) WHERE NOT deleted")
-    database.execute("DELETE FROM customers WHERE n NOT IN (SELECT max(n) FROM all_customers GROUP BY id)")
+    for table in ("customers", "cards"):
+        database.execute(f"DELETE FROM {table} WHERE n NOT IN (SELECT max(n) FROM all_{table} GROUP BY id)")
     since = "max(t) OVER (PARTITION BY id ORDER BY n) AS since"
     database.execute(f"CREATE TABLE versions AS SELECT *, {since} FROM all_customers")
     return database
 
 
-def _windows(size_ms: int, advance_ms: int, rows: str = "orders") -> str:
+def windows_of(size_ms: int, advance_ms: int, rows: str = "orders") -> str:
     """The rows, once for each window `w` that they were not late for."""
     hops = " UNION ALL ".join(f"SELECT {hop} AS hop" for hop in range(size_ms // advance_ms + 1))
     return (
@@ -154,20 +161,7 @@ def _windows(size_ms: int, advance_ms: int, rows: str = "orders") -> str:
 
 
 _GRACE = "GRACE PERIOD 3 SECONDS"
-_WITHIN = f"WITHIN (2 SECONDS, 5 SECONDS) {_GRACE} ON o.id = p.id"
-_ENRICHED = """(SELECT o.*, v.region, NOT v.deleted AS found FROM orders o
-    LEFT JOIN versions v ON v.n = (SELECT max(n) FROM versions WHERE id = o.customer AND since <= o.t))"""
-_WATERMARK = "(SELECT max(t) FROM (SELECT t FROM all_orders UNION ALL SELECT t FROM all_payments))"
-_PAIRS = f"""WITH
-    o AS (SELECT *, t + 5000 + {GRACE_MS} AS open_until FROM orders WHERE seen <= t + 5000 + {GRACE_MS}),
-    p AS (SELECT *, t + 2000 + {GRACE_MS} AS open_until FROM payments WHERE seen <= t + 2000 + {GRACE_MS}),
-    pairs AS (SELECT o.id, o.item, o.amount, p.paid, max(o.t, p.t) AS t, o.n AS o_n, p.n AS p_n FROM o JOIN p
-        ON o.id = p.id AND p.t BETWEEN o.t - 2000 AND o.t + 5000 AND o.seen <= p.open_until AND p.seen <= o.open_until),
-    unpaid AS (SELECT * FROM o WHERE n NOT IN (SELECT o_n FROM pairs) AND open_until < {_WATERMARK}),
-    unordered AS (SELECT * FROM p WHERE n NOT IN (SELECT p_n FROM pairs) AND open_until < {_WATERMARK})"""
-_LEFT_JOINED = "(SELECT item, paid, t FROM pairs UNION ALL SELECT item, NULL, t FROM unpaid)"
 _ORDERS, _CUSTOMERS = ("orders",), ("customers",)
-_WITH_TABLE, _TWO_STREAMS = ("orders", "customers"), ("orders", "payments")
 
 CASES = {
     "filter": OracleCase(
@@ -216,7 +210,8 @@ CASES = {
         f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY item EMIT CHANGES",
         _ORDERS,
         ("n", "total", "buyers"),
-        f"SELECT item, w, count(*), total(amount), count(DISTINCT customer) FROM {_windows(5000, 5000)} GROUP BY 1, 2",
+        f"SELECT item, w, count(*), total(amount), count(DISTINCT customer) "
+        f"FROM {windows_of(5000, 5000)} GROUP BY 1, 2",
         is_windowed=True,
     ),
     "hopping": OracleCase(
@@ -225,7 +220,7 @@ CASES = {
         f"WINDOW HOPPING (SIZE 5 SECONDS, ADVANCE BY 2 SECONDS, {_GRACE}) GROUP BY item EMIT CHANGES",
         _ORDERS,
         ("n", "highest", "ends"),
-        f"SELECT item, w, count(*), max(amount), w + 5000 FROM {_windows(5000, 2000)} GROUP BY 1, 2",
+        f"SELECT item, w, count(*), max(amount), w + 5000 FROM {windows_of(5000, 2000)} GROUP BY 1, 2",
         is_windowed=True,
     ),
     "emit_final": OracleCase(
@@ -234,67 +229,8 @@ CASES = {
         f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY item HAVING COUNT(*) > 1 EMIT FINAL",
         _ORDERS,
         ("n", "total"),
-        f"SELECT item, w, count(*), total(amount) FROM {_windows(5000, 5000)} "
+        f"SELECT item, w, count(*), total(amount) FROM {windows_of(5000, 5000)} "
         f"WHERE w + 5000 + {GRACE_MS} <= (SELECT max(t) FROM all_orders) GROUP BY 1, 2 HAVING count(*) > 1",
-        is_windowed=True,
-    ),
-    "table_join": OracleCase(
-        "STREAM",
-        "SELECT o.customer AS customer, o.amount AS amount, c.region AS region FROM orders o "
-        "JOIN customers c ON o.customer = c.id EMIT CHANGES",
-        _WITH_TABLE,
-        ("amount", "region"),
-        f"SELECT customer, amount, region FROM {_ENRICHED} WHERE found",
-    ),
-    "left_table_join": OracleCase(
-        "STREAM",
-        "SELECT o.customer AS customer, o.amount AS amount, c.region AS region FROM orders o "
-        "LEFT JOIN customers c ON o.customer = c.id EMIT CHANGES",
-        _WITH_TABLE,
-        ("amount", "region"),
-        f"SELECT customer, amount, region FROM {_ENRICHED}",
-    ),
-    "table_join_window": OracleCase(
-        "TABLE",
-        "SELECT c.region AS region, COUNT(*) AS n FROM orders o JOIN customers c ON o.customer = c.id "
-        f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY c.region EMIT CHANGES",
-        _WITH_TABLE,
-        ("n",),
-        f"SELECT region, w, count(*) FROM {_windows(5000, 5000, _ENRICHED)} WHERE region IS NOT NULL GROUP BY 1, 2",
-        is_windowed=True,
-    ),
-    "stream_join": OracleCase(
-        "STREAM",
-        f"SELECT o.id AS id, o.amount AS amount, p.paid AS paid FROM orders o JOIN payments p {_WITHIN} EMIT CHANGES",
-        _TWO_STREAMS,
-        ("amount", "paid"),
-        f"{_PAIRS} SELECT id, amount, paid FROM pairs",
-    ),
-    "left_stream_join": OracleCase(
-        "STREAM",
-        f"SELECT o.id AS id, o.amount AS amount, p.paid AS paid FROM orders o LEFT JOIN payments p {_WITHIN} "
-        "EMIT CHANGES",
-        _TWO_STREAMS,
-        ("amount", "paid"),
-        f"{_PAIRS} SELECT id, amount, paid FROM pairs UNION ALL SELECT id, amount, NULL FROM unpaid",
-    ),
-    "full_stream_join": OracleCase(
-        "STREAM",
-        "SELECT COALESCE(o.id, p.id) AS id, o.amount AS amount, p.paid AS paid FROM orders o "
-        f"FULL JOIN payments p {_WITHIN} PARTITION BY COALESCE(o.id, p.id) EMIT CHANGES",
-        _TWO_STREAMS,
-        ("amount", "paid"),
-        f"{_PAIRS} SELECT id, amount, paid FROM pairs UNION ALL SELECT id, amount, NULL FROM unpaid "
-        "UNION ALL SELECT id, NULL, paid FROM unordered",
-    ),
-    "stream_join_window": OracleCase(
-        "TABLE",
-        f"SELECT o.item AS item, COUNT(*) AS n, SUM(p.paid) AS total FROM orders o LEFT JOIN payments p {_WITHIN} "
-        f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY o.item EMIT FINAL",
-        _TWO_STREAMS,
-        ("n", "total"),
-        f"{_PAIRS} SELECT item, t / 5000 * 5000 AS w, count(*), total(paid) FROM {_LEFT_JOINED} "
-        f"WHERE w + 5000 + {GRACE_MS} <= {_WATERMARK} - 5000 - {GRACE_MS} GROUP BY 1, 2",
         is_windowed=True,
     ),
 }

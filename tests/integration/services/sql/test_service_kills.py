@@ -12,6 +12,7 @@ import pytest
 from support.clusters.node import running_node
 from support.clusters.sql_service import PATIENCE_S, SQL_NODE_SETTINGS, SqlServiceProcess, SqlTopics
 from support.generators.sql_cases import CASES
+from support.generators.sql_join_oracle import with_cards
 from support.generators.sql_oracle import PARTITIONS, OracleEvent, declarations, random_events
 from support.waiting import wait_until
 
@@ -48,11 +49,12 @@ def produce_and_wait(topics: SqlTopics, events: list[OracleEvent], rng: random.R
 
 
 def create_queries(topics: SqlTopics) -> None:
-    """The oracle's joins need the whole table first, so the queries over the table read a copy that keeps changing."""
+    """A stream's joins need the whole table first, so the queries over tables read a copy that keeps changing."""
     topics.admin.create("accounts", PARTITIONS, {})
     statements = [declarations()[-1].replace("customers", "accounts")]
     for name, case in CASES.items():
-        statements.append(case.create(f"`{name}`", name).replace("FROM customers", "FROM accounts"))
+        statement = case.create(f"`{name}`", name)
+        statements.append(statement if "orders" in case.topics else statement.replace(" customers", " accounts"))
     topics.sql(" ".join(statements))
 
 
@@ -62,6 +64,8 @@ def check_result(topics: SqlTopics, name: str, events: list[OracleEvent]) -> Non
     done = {"state": "running", "read": len(read), "unreadable": 0}
     if "WINDOW" in case.select or "WITHIN" in case.select:
         done["watermark_ms"] = max(event.time_ms for event in read if event.topic != "customers")
+    if case.kind == "STREAM":  # a join's last unmatched rows may follow the last watermark
+        done["written"] = case.expected(events).total()
     status = topics.wait_for(topics.query(name), **done)
     wait_until(lambda: len(topics.records(name)) >= status.written, f"the markers of {name}", PATIENCE_S)
     records = topics.records(name)
@@ -70,9 +74,12 @@ def check_result(topics: SqlTopics, name: str, events: list[OracleEvent]) -> Non
 
 def test_every_kind_of_query_equals_its_batch_result(tmp_path: Path) -> None:
     seed, rounds = int(os.environ.get("SQL_SEED", "1")), int(os.environ.get("SQL_ROUNDS", len(FAULTS)))
-    rng, events = random.Random(seed), random_events(seed, 130 * rounds)
+    rng, events = random.Random(seed), with_cards(random_events(seed, 130 * rounds), seed)
     table = [event for event in events if event.topic == "customers"]
-    changing = [[event._replace(topic="accounts") for event in table], events[len(table) :]]
+    changing = [
+        [event._replace(topic="accounts") for event in table],
+        [event for event in events if event.topic != "customers"],
+    ]
     with running_node(tmp_path / "node", SQL_NODE_SETTINGS) as node:
         topics = SqlTopics(node.address)
         topics.produce(table)

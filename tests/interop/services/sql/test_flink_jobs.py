@@ -20,7 +20,9 @@ from support.clusters.flink import RunningFlink, require_flink, running_flink
 from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 from support.generators.certificates import Authority
-from support.generators.sql_oracle import CASES, FIELDS, PARTITIONS, OracleEvent, declarations, random_events
+from support.generators.sql_cases import CASES
+from support.generators.sql_join_oracle import FORMER_STREAM_JOIN
+from support.generators.sql_oracle import FIELDS, PARTITIONS, OracleEvent, declarations, random_events
 from support.manual import Shell
 from support.ports import free_port
 from support.waiting import settles
@@ -136,9 +138,9 @@ def events(site: Site) -> list[OracleEvent]:
     return events
 
 
-@pytest.mark.parametrize("name", ["filter", "aggregate", "hopping", "left_table_join", "full_stream_join"])
+@pytest.mark.parametrize("name", ["filter", "aggregate", "hopping", "as_of_join", "full_stream_join"])
 def test_a_job_gives_the_result_of_sqlite(site: Site, events: list[OracleEvent], name: str) -> None:
-    case, sink = CASES[name], f"{name}_result"
+    case, sink = FORMER_STREAM_JOIN if name == "full_stream_join" else CASES[name], f"{name}_result"
     statement = case.create(sink)
     site.on_flink(statement.replace("FROM orders", "FROM punctual") if "customers" in case.topics else statement)
     settles(lambda: case.result(site.committed(sink)), case.expected(events), PATIENCE_S)

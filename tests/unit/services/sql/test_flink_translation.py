@@ -69,7 +69,8 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("STREAM r AS SELECT * FROM s RIGHT JOIN other WITHIN 1 HOUR ON s.id = other.id", "RIGHT JOIN"),
         ("TABLE r AS SELECT * FROM ages JOIN names ON ages.id = names.id", "a join of two tables"),
         (
-            "STREAM r AS SELECT * FROM s JOIN other WITHIN 1 HOUR ON s.id = other.id ASOF JOIN names ON s.id = names.id",
+            "STREAM r AS SELECT * FROM s JOIN other WITHIN 1 HOUR ON s.id = other.id "
+            "ASOF JOIN names ON s.id = names.id",
             "more than two inputs",
         ),
         ("TABLE r AS SELECT x, COUNT(*) AS c FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY x", "the type DOUBLE"),

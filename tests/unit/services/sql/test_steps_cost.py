@@ -53,12 +53,14 @@ def profiled_query(statement, folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["aggregate", "table_collecting", "table_join", "left_stream_join"])
+@pytest.mark.parametrize(
+    "name", ["aggregate", "table_collecting", "three_inputs", "full_table_join", "foreign_key_totals"]
+)
 def test_small_step_scans_no_large_state(name, tmp_path):
     def events(keys, time_ms):
-        value = {"item": "a", "amount": 1, "paid": 1, "region": "n", "credit": 50}
+        value = {"item": "a", "amount": 1, "paid": 1, "region": "n", "credit": 50, "points": 50}
         return [
-            OracleEvent(topic, 0, time_ms, f"k{key}", value | {"customer": f"k{key}"})
+            OracleEvent(topic, 0, time_ms, f"k{key}", value | dict.fromkeys(("customer", "holder"), f"k{key}"))
             for topic in CASES[name].topics
             for key in range(keys)
         ]

@@ -6,9 +6,11 @@ from itertools import pairwise
 import pytest
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
 from support.generators.sql_cases import CASES
+from support.generators.sql_join_oracle import FORMER_STREAM_JOIN, with_cards
 from support.generators.sql_oracle import PARTITIONS, random_events
 
 from logctl.services.sql.model.continuous import keyed_state
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION, QueryRules
 
 
 def start(name, tmp_path, **options):
@@ -16,30 +18,31 @@ def start(name, tmp_path, **options):
 
 
 def events_of(name, seed, count):
-    return [event for event in random_events(seed, count) if event.topic in CASES[name].topics]
+    return [event for event in with_cards(random_events(seed, count), seed) if event.topic in CASES[name].topics]
 
 
 def divide(events, steps, seed):
-    """Partitions are read at different speeds, as from a cluster, and the table is read first."""
+    """Partitions are read at different speeds, as from a cluster, and a stream's table is read first."""
+    first_topic = "customers" if any(event.topic == "orders" for event in events) else None
     rng = random.Random(seed)
     delays = {(event.topic, event.partition): rng.randrange(len(events) // 4) for event in events}
-    numbered = sorted(enumerate(events), key=lambda item: (item[1].topic != "customers", item[0] + delays[item[1][:2]]))
+    numbered = sorted(enumerate(events), key=lambda item: (item[1].topic != first_topic, item[0] + delays[item[1][:2]]))
     cuts = [0, *sorted(rng.sample(range(1, len(events)), min(steps, len(events)) - 1)), len(events)]
     return [[event for _, event in numbered[first:end]] for first, end in pairwise(cuts)]
 
 
 def run(query, steps):
-    """The output, and the number of late records. The last step has no records, and all partitions are idle."""
-    records, late = [], 0
+    """The output, and the numbers of late and unmatched records. In the last step, all partitions are idle."""
+    records, late, unmatched = [], 0, 0
     for events in [*steps, []]:
         result = query.step(events, idle=() if events else query.partitions)
         assert (result.records_read, result.unreadable, result.failed_rows) == (len(events), 0, 0)
         records += query.records()
-        late += result.late
-    return records, late
+        late, unmatched = late + result.late, unmatched + (result.unmatched or 0)
+    return records, (late, unmatched)
 
 
-@pytest.mark.parametrize("name", ["aggregate", "hopping", "left_table_join", "full_stream_join"])
+@pytest.mark.parametrize("name", ["aggregate", "hopping", "as_of_join", "full_stream_join"])
 def test_result_equals_the_batch_result(name, tmp_path):
     events = events_of(name, seed=1, count=400)
     records, _ = run(start(name, tmp_path), divide(events, 3, seed=1))
@@ -48,21 +51,29 @@ def test_result_equals_the_batch_result(name, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
-def test_step_size_changes_neither_result_nor_late_count(name, tmp_path):
+def test_step_size_changes_neither_result_nor_counts(name, tmp_path):
     events = events_of(name, seed=2, count=300)
-    late_counts = set()
+    all_counts = set()
     for steps in (1, 9):
-        records, late = run(start(name, tmp_path), divide(events, steps, seed=steps))
+        records, counts = run(start(name, tmp_path), divide(events, steps, seed=steps))
         assert CASES[name].result(records) == CASES[name].expected(events) != {}
-        late_counts.add(late)
-    assert len(late_counts) == 1
+        all_counts.add(counts)
+    assert len(all_counts) == 1
+
+
+@pytest.mark.slow
+def test_former_join_of_streams_keeps_its_result(tmp_path):
+    case, events = FORMER_STREAM_JOIN, events_of("full_stream_join", seed=2, count=300)
+    plan = plan_of_text(case.create("result"), rules=QueryRules(FIRST_VERSION))
+    records, _ = run(SteppedQuery(plan, tmp_path, partitions=PARTITIONS), divide(events, 5, seed=5))
+    assert case.result(records) == case.expected(events) != CASES["full_stream_join"].expected(events)
 
 
 STATEFUL = ["table_filter", "collecting", "table_collecting", "emit_final", "table_join_window", "stream_join_window"]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", STATEFUL)
+@pytest.mark.parametrize("name", [*STATEFUL, "foreign_key_totals"])
 def test_state_is_found_by_index_despite_collisions_rollbacks_and_restarts(name, tmp_path, monkeypatch):
     monkeypatch.setattr(keyed_state, "SMALL_STATE_ROWS", 0)
     monkeypatch.setattr(keyed_state, "ROWS_PER_LOOKUP", 0.001)
