@@ -57,6 +57,8 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
             "the value format DELIMITED of the stream R",
         ),
         ("TABLE r AS SELECT id, n FROM w", "reading the table W, which has windowed keys,"),
+        ("TABLE r AS SELECT n, COUNT(*) AS c FROM s WINDOW SESSION (1 HOUR) GROUP BY n", "a SESSION window"),
+        ("STREAM r AS SELECT id, EXPLODE(ARRAY[n]) AS e FROM s", "EXPLODE"),
         ("STREAM r AS SELECT id, t FROM s", "the type TIME"),
         ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),
         ("STREAM r AS SELECT id, MASK(customerid) AS c FROM s", "the function MASK"),

@@ -10,7 +10,7 @@ from logctl.services.sql.model.flink.syntax import unsupported
 TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "QueryPlan": (
         "source", "sink", "outputs", "joins", "where", "group_by", "window", "aggregates", "having", "emit_final",
-        "keeps_empty_groups", "groups_partial_keys",
+        "keeps_empty_groups", "groups_partial_keys", "sets_timestamps",
     ),
     "SqlRelation": (
         "key_options", "value_options", "is_source", "version",
@@ -31,7 +31,6 @@ REFUSED_FIELDS: Final[Mapping[str, str]] = {
     "StreamJoin.is_foreign_key": "a join of two tables",
     "AggregateCall.limit": "{function} with a number of values",
     "AggregateCall.keeps_nulls": "{function} that does not ignore nulls",
-    "QueryPlan.sets_timestamps": "the property TIMESTAMP with AS SELECT",
     "QueryPlan.exploded": "EXPLODE or CUBE_EXPLODE",
     "SqlRelation.has_sessions": "a SESSION window",
     "TimeWindow.is_session": "a SESSION window",

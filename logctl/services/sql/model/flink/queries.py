@@ -7,18 +7,25 @@ is never ahead of that; it only closes windows and expires state.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from sqlglot import exp
 
-from logctl.services.sql.model.continuous.plan import AggregateCall, QueryPlan, SqlExpression, StreamJoin, TimeWindow
+from logctl.services.sql.model.continuous.plan import (
+    AggregateCall,
+    QueryPlan,
+    SqlExpression,
+    SqlRelation,
+    StreamJoin,
+    TimeWindow,
+)
 from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.known_parts import refuse_unknown_parts
 from logctl.services.sql.model.flink.ksql_expressions import KsqlTranslator
 from logctl.services.sql.model.flink.results import as_text
 from logctl.services.sql.model.flink.sinks import SINK_TABLE, key_value, sink_definition, sink_values
-from logctl.services.sql.model.flink.sources import KEY_FIELD, VALUE_FIELD, FlinkSource, TopicReading
+from logctl.services.sql.model.flink.sources import KEY_FIELD, VALUE_FIELD, FlinkSource, TopicReading, declared_time_ms
 from logctl.services.sql.model.flink.syntax import cast, epoch_ms, interval, to_stored, unsupported
 from logctl.services.sql.model.ksql import type_rules
 
@@ -58,13 +65,22 @@ def insert_program(
     """Writes the result to the sink. `readings`: by topic. Raises UsageError."""
     stages = _QueryStages(plan, readings)
     outputs = stages.outputs()
-    time_ms = stages.time_ms()
+    time_ms = _sink_time_ms(plan.sink, outputs) if plan.sets_timestamps else stages.time_ms()
     values = sink_values(plan.sink, outputs, time_ms, "window_ms")
-    statement = f"INSERT INTO {SINK_TABLE}\nSELECT {', '.join(values)}\nFROM {stages.rows()}"
+    rows = f"{', '.join(values)}\nFROM {stages.rows()}"
+    if plan.sets_timestamps:  # a row without a valid time is left out
+        names = ", ".join(f"v{number}" for number in range(len(values)))
+        rows = f"{names} FROM (SELECT {time_ms}, {rows}) AS timed(time_ms, {names}) WHERE time_ms >= 0"
+    statement = f"INSERT INTO {SINK_TABLE}\nSELECT {rows}"
     sink = sink_definition(plan.sink, time_ms is not None, transactional_prefix, connection.options())
     settings = {**stages.settings(), "execution.checkpointing.interval": "1s", "execution.attached": "false"}
     settings["execution.checkpointing.mode"] = "EXACTLY_ONCE"
     return FlinkProgram(settings, [*stages.definitions(connection), sink], statement)
+
+
+def _sink_time_ms(sink: SqlRelation, outputs: Sequence[str]) -> str:
+    number = [column.name for column in sink.columns].index(sink.timestamp_column or "")
+    return declared_time_ms(outputs[number], sink.columns[number].type, sink.timestamp_format)
 
 
 def select_program(plan: QueryPlan, readings: Mapping[str, TopicReading], connection: FlinkConnection) -> FlinkProgram:

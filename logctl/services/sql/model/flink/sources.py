@@ -61,6 +61,17 @@ def key_field_type(relation: SqlRelation) -> str:
     return flink_type(stored_type(relation.key_columns[0].type)) if relation.key_format == "KAFKA" else "STRING"
 
 
+def declared_time_ms(value: str, type_: str, pattern: str | None) -> str:
+    """Return the milliseconds since 1970 that the value of a timestamp column gives."""
+    return value if type_ == "BIGINT" else epoch_ms(cast(_instant(value, type_, pattern), "TIMESTAMP"))
+
+
+def _instant(value: str, type_: str, pattern: str | None) -> str:
+    if type_ == "VARCHAR":
+        return f"TO_TIMESTAMP_LTZ({value}, {flink_text(pattern or '')}, 'UTC')"
+    return f"CAST({value} AS TIMESTAMP_LTZ(3))" if type_ == "TIMESTAMP" else f"TO_TIMESTAMP_LTZ({value}, 3)"
+
+
 class FlinkSource:
     """Ask for the expressions first, and then for the `definition`. `name`: of Flink's table.
 
@@ -145,20 +156,16 @@ class FlinkSource:
 
     def _row_time_ms(self) -> str:
         name = self.relation.timestamp_column
-        if name is not None and self._type_of(name) == "BIGINT":
-            return self.column(name)
-        return epoch_ms(cast(self.metadata("timestamp") if name is None else self._declared_time(), "TIMESTAMP"))
+        if name is None:
+            return epoch_ms(cast(self.metadata("timestamp"), "TIMESTAMP"))
+        return declared_time_ms(self.column(name), self._type_of(name), self.relation.timestamp_format)
 
     def _type_of(self, name: str) -> str:
         return next(column.type for column in self.relation.columns if column.name == name)
 
     def _declared_time(self) -> str:
-        name, pattern = self.relation.timestamp_column or "", self.relation.timestamp_format
-        if self._type_of(name) == "VARCHAR":
-            return f"TO_TIMESTAMP_LTZ({self.column(name)}, {flink_text(pattern or '')}, 'UTC')"
-        if self._type_of(name) == "TIMESTAMP":
-            return f"CAST({self.column(name)} AS TIMESTAMP_LTZ(3))"
-        return f"TO_TIMESTAMP_LTZ({self.column(name)}, 3)"
+        name = self.relation.timestamp_column or ""
+        return _instant(self.column(name), self._type_of(name), self.relation.timestamp_format)
 
     def _key_column(self, column: SqlColumn) -> str:
         if self.relation.key_format == "KAFKA":

@@ -58,8 +58,11 @@ def call_function(
         message = f"{name}() is not deterministic: a replay of the same records would give another result."
         raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
     if name in ("EXPLODE", "CUBE_EXPLODE"):
-        hint = "To turn an array into rows, use unnest() in a SELECT without EMIT."
-        raise refusal(node, f"The table function {name} is not supported.", hint)
+        hint = (
+            "A table function needs the SELECT list of a continuous query without GROUP BY, and cannot stand inside "
+            "another. To filter or group its rows, write them to a stream and query that stream."
+        )
+        raise refusal(node, f"The table function {name} is not allowed in this part of the query.", hint)
     if name in ("WINDOWSTART", "WINDOWEND"):
         raise refusal(node, f"{name} is a column, not a function.", f"Write {name} without parentheses.")
     if name not in FUNCTIONS:
