@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -21,8 +22,15 @@ from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 from support.generators.certificates import Authority
 from support.generators.sql_cases import CASES
-from support.generators.sql_join_oracle import FORMER_STREAM_JOIN
-from support.generators.sql_oracle import FIELDS, PARTITIONS, OracleEvent, declarations, random_events
+from support.generators.sql_oracle import (
+    FIELDS,
+    GRACE_MS,
+    PARTITIONS,
+    OracleCase,
+    OracleEvent,
+    declarations,
+    random_events,
+)
 from support.manual import Shell
 from support.ports import free_port
 from support.waiting import settles
@@ -138,11 +146,40 @@ def events(site: Site) -> list[OracleEvent]:
     return events
 
 
-@pytest.mark.parametrize("name", ["filter", "aggregate", "hopping", "as_of_join", "full_stream_join"])
+# Flink writes a record without its partner only if no partner ever comes. The last records are never due.
+PAIRS = f"""WITH pairs AS (
+    SELECT o.id, amount, paid, o.n AS o_n, p.n AS p_n FROM orders o JOIN payments p
+    ON o.id = p.id AND p.t BETWEEN o.t - 2000 AND o.t + 5000 AND (o.seen <= p.seen AND p.seen <= o.t + 7000 + {GRACE_MS}
+        OR p.seen <= o.seen AND o.seen <= p.t + 7000 + {GRACE_MS}))
+    SELECT id, amount, paid FROM pairs
+    UNION ALL SELECT id, amount, NULL FROM orders WHERE n NOT IN (SELECT o_n FROM pairs) AND item <> 'z'
+    UNION ALL SELECT id, NULL, paid FROM payments WHERE n NOT IN (SELECT p_n FROM pairs) AND id LIKE 'o%'"""
+ON_FLINK = {
+    **{name: CASES[name] for name in ("aggregate", "hopping")},
+    "distinct": OracleCase(
+        "TABLE",
+        "SELECT customer, COUNT_DISTINCT(amount % 5) AS n FROM orders WHERE NOT (amount > 90) GROUP BY customer",
+        ("orders",),
+        ("n",),
+        "SELECT customer, count(DISTINCT amount % 5) FROM orders "
+        "WHERE customer IS NOT NULL AND coalesce(amount <= 90, true) GROUP BY 1",
+    ),
+    "as_of": OracleCase(
+        "STREAM",
+        "SELECT o.customer, amount, region FROM punctual o ASOF LEFT JOIN customers c ON o.customer = c.id",
+        ("orders", "customers"),
+        ("amount", "region"),
+        "SELECT customer, amount, region FROM orders o "
+        "LEFT JOIN versions v ON v.n = (SELECT max(n) FROM versions WHERE id = o.customer AND since <= o.t)",
+    ),
+    "full_stream_join": CASES["full_stream_join"]._replace(sqlite=PAIRS),
+}
+
+
+@pytest.mark.parametrize("name", ON_FLINK)
 def test_a_job_gives_the_result_of_sqlite(site: Site, events: list[OracleEvent], name: str) -> None:
-    case, sink = FORMER_STREAM_JOIN if name == "full_stream_join" else CASES[name], f"{name}_result"
-    statement = case.create(sink)
-    site.on_flink(statement.replace("FROM orders", "FROM punctual") if "customers" in case.topics else statement)
+    case, sink = ON_FLINK[name], f"{name}_result"
+    site.on_flink(case.create(sink))
     settles(lambda: case.result(site.committed(sink)), case.expected(events), PATIENCE_S)
     site.logctl("query", "terminate", sink, "--yes")
     assert site.running_jobs() == []
@@ -158,13 +195,13 @@ def test_a_job_with_a_login_is_listed_follows_a_table_and_leaves_nothing_open(si
     assert lost_job.flush(PATIENCE_S) == 0
     created = site.on_flink(
         "CREATE TABLE stock (id STRING PRIMARY KEY, shelf INT, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');"
-        "CREATE TABLE filled AS SELECT shelf, SUM(n) AS n FROM stock GROUP BY shelf HAVING SUM(n) > 3",
+        "CREATE TABLE filled AS SELECT shelf, SUM(n) AS n FROM stock GROUP BY shelf HAVING SUM(n) NOT IN (1, 2)",
         *site.login,
     )
     first, second = (shelf.to_bytes(4, "big") for shelf in (1, 2))
     settles(lambda: dict(site.committed("FILLED")), {first: b'{"N":5}', second: b'{"N":9}'}, PATIENCE_S)
-    fill(site.address, "stock", [(b"a", b'{"shelf": 1, "n": 2}'), (b"c", b'{"shelf": 2, "n": 1}'), (b"b", None)])
-    settles(lambda: dict(site.committed("FILLED")), {first: None, second: None}, PATIENCE_S)
+    fill(site.address, "stock", [(b"a", b'{"shelf": 1, "n": 2}'), (b"b", None)])
+    settles(lambda: dict(site.committed("FILLED")), {first: None, second: b'{"N":0}'}, PATIENCE_S)
 
     def listed() -> list[tuple[str, str, int]]:
         items = json.loads(site.logctl("query", "list", "filled", "-o", "json").out)["queries"]
@@ -196,7 +233,12 @@ EXPRESSIONS = """id, name, n, big, price, x, ok, tags, `at`, home, parts, `by`, 
     tags[1], tags[-1], tags[0], tags[5], `by`['k'], home->city, parts[1]->partno, ARRAY_LENGTH(tags),
     ARRAY_CONTAINS(tags, 'b'), ARRAY_MAX(tags), ARRAY[n, big], MAP('n' := n), STRUCT(a := n, b := name),
     EXTRACTJSONFIELD('{"a": {"b": [1, "x"]}}', '$.a.b[1]'), UNIX_TIMESTAMP(`at`), FROM_UNIXTIME(ROWTIME),
-    TIMESTAMPTOSTRING(ROWTIME, 'yyyy-MM-dd HH:mm:ss.SSS'), FORMAT_TIMESTAMP(`at`, 'yyyy/MM/dd')"""
+    TIMESTAMPTOSTRING(ROWTIME, 'yyyy-MM-dd HH:mm:ss.SSS'), FORMAT_TIMESTAMP(`at`, 'yyyy/MM/dd'),
+    NOT (n > 0), n NOT IN (1, 2), n + 1 > 0, ARRAY_CONTAINS(tags, NULL), REPLACE(name, '', '-'), CAST(x * 1e10 AS STRING),
+    ROUND(-price, 1), ROUND(-price), ROUND(n * 5, -1), ROUND(x / 2, 1), ROUND(x * 0.402e0, 2),
+    EXTRACTJSONFIELD('{"null": null}', '$.null'), EXTRACTJSONFIELD('{"a": null}', '$.b'), CAST(name AS TIMESTAMP),
+    CAST(CONCAT('2026-01-31T00:30:0', CAST(ROWOFFSET AS STRING), '.5-02:30') AS TIMESTAMP),
+    CAST('2026-01-31T00:30Z' AS TIMESTAMP), COALESCE(CAST(name AS INT), -1), CAST(name AS BOOLEAN)"""
 
 
 def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Site) -> None:
@@ -206,14 +248,34 @@ def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Si
     settles(site.running_jobs, [], PATIENCE_S)
 
 
+def test_explode_has_the_rows_of_the_own_engine(site: Site) -> None:
+    query = "SELECT id, EXPLODE(ARRAY[home, STRUCT(city := name, zip := n)])->city FROM s EMIT CHANGES LIMIT 6"
+    on_flink, own = site.both_answers(f"{FROM_THE_BEGINNING} {query}")
+    assert on_flink == own
+
+
+def test_a_result_keeps_a_missing_key_and_has_the_time_of_its_column(site: Site) -> None:
+    keys = (b'{"A":1,"B":2}', None, b'{"A":null,"B":null}')
+    fill(site.address, "paired", [(keys[0], b"{}"), *((key, b'{"sent": [5000]}') for key in keys)])
+    site.on_flink(
+        "CREATE SOURCE STREAM paired (a INT KEY, b INT KEY, sent ARRAY<BIGINT>) WITH (KAFKA_TOPIC='paired', FORMAT='JSON');"
+        "CREATE STREAM timed WITH (TIMESTAMP='sent') AS SELECT a, b, sent[1] AS sent FROM paired"
+    )
+    settles(lambda: Counter(key for key, _ in site.committed("TIMED")), Counter(keys), PATIENCE_S)
+    times = site.logctl("sql", "SELECT DISTINCT epoch_ms(_timestamp) AS ms FROM topic(TIMED)", "-o", "csv")
+    assert times.out.split() == ["ms", "5000"]
+    site.logctl("query", "terminate", "timed", "--yes")
+
+
 @pytest.mark.parametrize(
     "query",
     [
         "SELECT customer, count(*), sum(amount) AS total, avg(amount), count(DISTINCT item), max(amount) / 2, "
         "min(amount) // 7, count(*) FILTER (amount > 50), min(rowtime) FROM orders "
         "WHERE item LIKE '_' AND rowpartition < 2 GROUP BY 1 HAVING total > 0 ORDER BY count(*) DESC, 1 LIMIT 5",
-        "WITH t AS (SELECT big, price, _key, _offset, _timestamp FROM things WHERE _key <> 'k2') "
-        "SELECT t.big, s.home.zip, s.price, s.tags, s.rowoffset, "
+        "WITH t AS (SELECT big, price, _key, _offset, _timestamp FROM things WHERE _key <> 'k2' "
+        "AND _timestamp < '2023-11-14T20:00:00-05:00') "
+        "SELECT ('2026-01-31T00:30:0' || t._offset::VARCHAR || '+02:00')::TIMESTAMP, t.big, s.home.zip, s.price, s.tags, s.rowoffset, "
         "CAST(t.price AS INT), upper(t._key), date_trunc('minute', t._timestamp) FROM t LEFT JOIN s ON t._key = s.id "
         "ORDER BY t._offset DESC",
         "SELECT customer FROM orders UNION SELECT item FROM orders ORDER BY 1",

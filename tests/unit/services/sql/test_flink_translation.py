@@ -58,8 +58,10 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ),
         ("TABLE r AS SELECT id, n FROM w", "reading the table W, which has windowed keys,"),
         ("TABLE r AS SELECT n, COUNT(*) AS c FROM s WINDOW SESSION (1 HOUR) GROUP BY n", "a SESSION window"),
-        ("STREAM r AS SELECT id, EXPLODE(ARRAY[n]) AS e FROM s", "EXPLODE"),
         ("STREAM r AS SELECT id, t FROM s", "the type TIME"),
+        ("STREAM r AS SELECT id, EXPLODE(parts), EXPLODE(ARRAY[n]) FROM s", "EXPLODE of several arrays"),
+        ("STREAM r AS SELECT id, CUBE_EXPLODE(ARRAY[n]) FROM s", "CUBE_EXPLODE"),
+        ("TABLE r AS SELECT n, COUNT_DISTINCT(parts) FROM s GROUP BY n", "COUNT_DISTINCT over values of the type"),
         ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),
         ("STREAM r AS SELECT id, MASK(customerid) AS c FROM s", "the function MASK"),
         ("STREAM r AS SELECT id, TIMESTAMPTOSTRING(ROWTIME, 'HH', 'CET') AS c FROM s", "TIMESTAMPTOSTRING with 3"),
@@ -68,7 +70,7 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("STREAM r AS SELECT s.id, aliases FROM s ASOF JOIN names ON s.id = names.id", "in a joined table"),
         ("STREAM r AS SELECT s.id, n FROM s JOIN names ON s.id = names.id", "a table without ASOF"),
         ("STREAM r AS SELECT * FROM s LEFT JOIN other WITHIN 1 HOUR ON s.id = other.id", "without GRACE PERIOD"),
-        ("STREAM r AS SELECT * FROM s RIGHT JOIN other WITHIN 1 HOUR ON s.id = other.id", "RIGHT JOIN"),
+        ("STREAM r AS SELECT * FROM s RIGHT JOIN other WITHIN 1 HOUR ON s.id = other.id", "without GRACE PERIOD"),
         ("TABLE r AS SELECT * FROM ages JOIN names ON ages.id = names.id", "a join of two tables"),
         (
             "STREAM r AS SELECT * FROM s JOIN other WITHIN 1 HOUR ON s.id = other.id "

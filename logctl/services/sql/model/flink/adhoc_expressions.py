@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 from typing import Final
 
 from sqlglot import exp
 
 from logctl.services.sql.model.flink.expressions import FlinkTranslator
-from logctl.services.sql.model.flink.syntax import cast, flink_name, flink_type, unsupported
+from logctl.services.sql.model.flink.syntax import cast, flink_name, flink_type, parsed_time, unsupported
 
 _FUNCTIONS: Final[dict[type[exp.Expr], tuple[str, tuple[str, ...]]]] = {
     exp.Min: ("MIN", ("this",)),
@@ -123,6 +124,12 @@ class AdhocTranslator(FlinkTranslator):
         given = [node.args[parameter] for parameter in parameters if node.args.get(parameter)]
         return f"{name}({self._list(one for part in given for one in (part if isinstance(part, list) else [part]))})"
 
+    def _of_literal(self, node: exp.Literal) -> str:
+        """A time with an offset is converted where a TIMESTAMP is beside it."""
+        beside = () if node.parent is None or isinstance(node.parent, exp.Select) else node.parent.iter_expressions()
+        is_time = _has_zone(node) and any(other.is_type("timestamp", "timestampntz") for other in beside)
+        return parsed_time(super()._of_literal(node), "TIMESTAMP") if is_time else super()._of_literal(node)
+
     def _of_count(self, node: exp.Count) -> str:
         return "COUNT(*)" if node.this is None or node.this.is_star else self._aggregate("COUNT", node.this, None)
 
@@ -159,6 +166,10 @@ class AdhocTranslator(FlinkTranslator):
         """DuckDB rounds where Flink truncates, and takes a DOUBLE halfway between two integers to the even integer."""
         type_ = node.to.sql(dialect="duckdb").replace(", ", ",")
         type_, value = {"INT": "INTEGER", "TEXT": "VARCHAR"}.get(type_, type_), self.sql(node.this)
+        is_text = node.this.is_type(*exp.DataType.TEXT_TYPES)
+        if is_text and type_ in ("TIMESTAMP", "DATE") and (not node.this.is_string or _has_zone(node.this)):
+            time = parsed_time(value, type_)
+            return time if isinstance(node, exp.TryCast) else f"COALESCE({time}, {cast(value, type_)})"
         if type_ in ("INTEGER", "BIGINT") and node.this.is_type("double") and not node.this.is_number:
             value = f"CASE WHEN {value} - FLOOR({value}) = 0.5 THEN 2 * ROUND({value} / 2) ELSE ROUND({value}) END"
         elif type_ in ("INTEGER", "BIGINT") and node.this.is_type(*exp.DataType.REAL_TYPES):
@@ -176,6 +187,11 @@ class AdhocTranslator(FlinkTranslator):
 
     def _of_extract(self, node: exp.Extract) -> str:
         return f"EXTRACT({_unit(node.name)} FROM {self.sql(node.expression)})"
+
+
+def _has_zone(node: exp.Expr) -> bool:
+    """Return whether the node is a string with a time that Flink's cast does not read."""
+    return node.is_string and re.search(r"\dT\d\d:|:[\d.]+ ?[-+Z]", node.name) is not None
 
 
 def _unit(name: str) -> str:

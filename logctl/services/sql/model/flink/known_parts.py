@@ -10,7 +10,7 @@ from logctl.services.sql.model.flink.syntax import unsupported
 TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "QueryPlan": (
         "source", "sink", "outputs", "joins", "where", "group_by", "window", "aggregates", "having", "emit_final",
-        "keeps_empty_groups", "groups_partial_keys", "sets_timestamps",
+        "keeps_empty_groups", "groups_partial_keys", "exploded", "sets_timestamps",
     ),
     "SqlRelation": (
         "key_options", "value_options", "is_source", "version",
@@ -31,7 +31,6 @@ REFUSED_FIELDS: Final[Mapping[str, str]] = {
     "StreamJoin.is_foreign_key": "a join of two tables",
     "AggregateCall.limit": "{function} with a number of values",
     "AggregateCall.keeps_nulls": "{function} that does not ignore nulls",
-    "QueryPlan.exploded": "EXPLODE or CUBE_EXPLODE",
     "SqlRelation.has_sessions": "a SESSION window",
     "TimeWindow.is_session": "a SESSION window",
     "FormatOptions.is_wrapped": "the property WRAP_SINGLE_VALUE",
@@ -45,9 +44,10 @@ REFUSED_FIELDS: Final[Mapping[str, str]] = {
 """By `Class.field`, or by `Class` for all its fields: what the user wrote to give the field another value than its
 default. `{name}` stands for the field `name` of the same object."""
 TRANSLATED_VALUES: Final[Mapping[str, tuple[str, Collection[str]]]] = {
-    "StreamJoin.kind": ("{} JOIN", ("INNER", "LEFT", "FULL")),
+    "StreamJoin.kind": ("{} JOIN", ("INNER", "LEFT", "RIGHT", "FULL")),
     "AggregateCall.function": (
-        "the aggregate {}", ("COUNT", "SUM", "AVG", "MIN", "MAX", "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET"),
+        "the aggregate {}",
+        ("COUNT", "COUNT_DISTINCT", "SUM", "AVG", "MIN", "MAX", "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET"),
     ),
 }  # fmt: skip
 """By `Class.field`: how a refusal names another value, and the values that are translated."""

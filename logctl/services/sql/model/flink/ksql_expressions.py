@@ -6,12 +6,21 @@ cannot succeed give NULL.
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from sqlglot import exp
 
 from logctl.services.sql.model.flink.expressions import FlinkTranslator
-from logctl.services.sql.model.flink.syntax import cast, epoch_ms, flink_text, flink_type, timestamp_of, unsupported
+from logctl.services.sql.model.flink.syntax import (
+    cast,
+    epoch_ms,
+    flink_text,
+    flink_type,
+    parsed_time,
+    timestamp_of,
+    unsupported,
+)
 from logctl.services.sql.model.ksql import type_rules
 from logctl.services.sql.model.ksql.type_rules import NULL_TYPE, family, ksql_type_name
 
@@ -51,6 +60,21 @@ TRANSLATED_FUNCTIONS: Final = frozenset({name for name, _ in _TEMPLATES} | {"CON
 
 def _type(node: exp.Expr) -> str:
     return str(node.meta.get("type", NULL_TYPE))
+
+
+def _is_plain_time(node: exp.Expr) -> bool:
+    return node.is_string and re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:[\d.]+", node.name) is not None
+
+
+def _rounded(number: str, places: str, type_: str) -> str:
+    """Flink rounds a half away from zero, and KSQL towards the greater number."""
+    away = f"ROUND({number}, {places})"
+    if type_ == "DOUBLE":
+        is_last_digit = f"{number} <> {away} AND {number} = ROUND({number}, {places} + 1)"
+        nearer = f"ROUND({number} * CAST('0.9999999999999998' AS DOUBLE), {places})"
+        return f"CASE WHEN {number} < 0 AND {is_last_digit} THEN {nearer} ELSE {away} END"
+    cut = f"TRUNCATE({number}, {places})"
+    return f"CASE WHEN {number} < 0 AND {number} - {away} = {cut} - {number} THEN {cut} ELSE {away} END"
 
 
 class KsqlTranslator(FlinkTranslator):
@@ -99,6 +123,8 @@ class KsqlTranslator(FlinkTranslator):
         if source == "VARCHAR":
             if target in type_rules.INTEGER_TYPES:  # Flink would cut off a fraction
                 value = f"CASE WHEN POSITION('.' IN {value}) = 0 THEN {value} END"
+            elif target == "TIMESTAMP" and not _is_plain_time(node.this):
+                return parsed_time(value, target)
             elif target in type_rules.TIME_TYPES:
                 value = f"REPLACE({value}, 'T', ' ')"
             return f"TRY_CAST({value} AS {flink_type(target)})"
@@ -144,9 +170,13 @@ class KsqlTranslator(FlinkTranslator):
         if name == "ROUND":
             if len(values) == 1 and _type(node.expressions[0]) == "DOUBLE":  # halves go up, as in Java
                 return "FLOOR({0}) + CASE WHEN {0} - FLOOR({0}) >= 0.5 THEN 1 ELSE 0 END".format(*values)
-            return f"ROUND({', '.join(values)})"
+            return _rounded(values[0], [*values, "0"][1], _type(node.expressions[0]))
         template = _TEMPLATES.get((name, len(values))) or _TEMPLATES.get((name, None))
         if template is None:
             raise unsupported(f"{name} with {len(values)} arguments")
         literal = flink_text(node.expressions[-1].name) if "{literal}" in template else ""
-        return template.format(*values, all=", ".join(values), literal=literal)
+        sql = template.format(*values, all=", ".join(values), literal=literal)
+        if node.meta.get("writes_json_null"):  # Flink cannot tell a JSON null from a missing field, but finds a true
+            is_null = f"JSON_VALUE(REPLACE({values[0]}, 'null', 'true'), {literal.replace('null', 'true')}) = 'true'"
+            return f"COALESCE({sql}, CASE WHEN {is_null} THEN 'null' END)"
+        return sql

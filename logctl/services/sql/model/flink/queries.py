@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from sqlglot import exp
 
+from logctl.services.sql.model.continuous.output import passes_key_on
 from logctl.services.sql.model.continuous.plan import (
     AggregateCall,
     QueryPlan,
@@ -28,6 +29,7 @@ from logctl.services.sql.model.flink.sinks import SINK_TABLE, key_value, sink_de
 from logctl.services.sql.model.flink.sources import KEY_FIELD, VALUE_FIELD, FlinkSource, TopicReading, declared_time_ms
 from logctl.services.sql.model.flink.syntax import cast, epoch_ms, interval, to_stored, unsupported
 from logctl.services.sql.model.ksql import type_rules
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION
 
 COMMON_SETTINGS: Final = {
     "table.local-time-zone": "UTC",
@@ -66,7 +68,7 @@ def insert_program(
     stages = _QueryStages(plan, readings)
     outputs = stages.outputs()
     time_ms = _sink_time_ms(plan.sink, outputs) if plan.sets_timestamps else stages.time_ms()
-    values = sink_values(plan.sink, outputs, time_ms, "window_ms")
+    values = sink_values(plan.sink, outputs, time_ms, "window_ms", stages.has_key())
     rows = f"{', '.join(values)}\nFROM {stages.rows()}"
     if plan.sets_timestamps:  # a row without a valid time is left out
         names = ", ".join(f"v{number}" for number in range(len(values)))
@@ -158,9 +160,16 @@ class _QueryStages:
         columns = self._plan.source.key_columns if self._plan.source.kind == "TABLE" else ()
         return [as_text(self._source_column("l", column.name), column.type) for column in columns]
 
+    def has_key(self) -> str | None:
+        """Return the condition for a result with a key, if the key's columns do not tell."""
+        is_needed = passes_key_on(self._plan) and self._plan.sink.version != FIRST_VERSION
+        return self._select("l", f"{self._sources['l'].key()} IS NOT NULL") if is_needed else None
+
     def rows(self) -> str:
         """The text after FROM for the outputs."""
-        return self._groups() if self._is_grouped else self._filtered()
+        if self._is_grouped:
+            return self._groups()
+        return self._exploded() if self._plan.exploded else self._filtered()
 
     def definitions(self, connection: FlinkConnection) -> list[str]:
         return [source.definition(connection.options()) for source in self._sources.values()] + self._views
@@ -168,7 +177,8 @@ class _QueryStages:
     # -- columns -------------------------------------------------------------------------------------------------------
 
     def _sql(self, expression: SqlExpression) -> str:
-        assert expression.tree is not None
+        if expression.tree is None:
+            raise unsupported("an expression of this query")
         return self._translator.sql(expression.tree)
 
     def _column(self, column: exp.Column) -> str:
@@ -221,6 +231,20 @@ class _QueryStages:
             rows = self._stream_join(plan.joins[0])
         return rows + (f"\nWHERE {' AND '.join(conditions)}" if conditions else "")
 
+    def _exploded(self) -> str:
+        """Flink spreads the fields of a struct over columns, so the element is read by its position."""
+        [array, *more] = self._plan.exploded
+        if more or array.tree is None:
+            raise unsupported("CUBE_EXPLODE, or EXPLODE of several arrays,")
+        element = type_rules.element_type(array.type)
+        width = len(type_rules.struct_fields(element)) if type_rules.family(element) == "STRUCT" else 1
+        names = ", ".join(f"_logctl_field{number}" for number in range(width))
+        arrays = f"SELECT *, {self._sql(array)} AS _logctl_array"
+        return (
+            f"(SELECT *, _logctl_array[_logctl_position] AS e0 FROM ({arrays} FROM {self._filtered()})\n"
+            f"CROSS JOIN UNNEST(_logctl_array) WITH ORDINALITY AS elements ({names}, _logctl_position))"
+        )
+
     def _left_event_time(self) -> str:
         """A window closes at its end plus grace; Flink fires it when the watermark is 1 ms before its end."""
         delay_ms = 0 if self._plan.window is None else self._plan.window.grace_ms + 1
@@ -252,20 +276,29 @@ class _QueryStages:
         )
 
     def _stream_join(self, join: StreamJoin) -> str:
-        """A row can be joined until stream time has passed the end of its span by the grace period."""
-        left, right = (self._select(side, self._sources[side].event_time(join.grace_ms + 1)) for side in "lr")
-        open_until = {
-            side: f"{self._source_column(side, 'ROWTIME')} + {reach_ms + join.grace_ms}"
-            for side, reach_ms in (("l", join.after_ms), ("r", join.before_ms))
-        }
+        """Conditions on the arrival times decide whether two rows match. Flink's watermark is far enough behind to keep
+        both rows until then."""
+        kept_ms = join.before_ms + join.after_ms + join.grace_ms
+        delay_ms = (join.grace_ms if join.drops_expired else kept_ms) + 1
+        left, right = (self._select(side, self._sources[side].event_time(delay_ms)) for side in "lr")
+        time = {side: self._source_column(side, "ROWTIME") for side in "lr"}
         arrival = {side: self._stream_time_ms(side) for side in "lr"}
         conditions = [
             f"{self._sql(join.left_key)} = {self._sql(join.right_key)}",
             f"{right} BETWEEN {left} - {interval(join.before_ms)} AND {left} + {interval(join.after_ms)}",
-            f"{arrival['l']} <= {open_until['r']}",
-            f"{arrival['r']} <= {open_until['l']}",
         ]
-        inputs = [f"(SELECT * FROM {self._input(s)} WHERE {arrival[s]} <= {open_until[s]}) AS {s}" for s in "lr"]
+        filters = {"l": "", "r": ""}
+        if join.drops_expired:
+            for side, other, reach_ms in (("l", "r", join.after_ms), ("r", "l", join.before_ms)):
+                filters[side] = f" WHERE {arrival[side]} <= {time[side]} + {reach_ms + join.grace_ms}"
+                conditions.append(f"{arrival[other]} <= {time[side]} + {reach_ms + join.grace_ms}")
+        else:
+            firsts = (
+                f"({arrival[first]} <= {arrival[last]} AND {arrival[last]} <= {time[first]} + {kept_ms})"
+                for first, last in ("lr", "rl")
+            )
+            conditions.append(f"({' OR '.join(firsts)})")
+        inputs = [f"(SELECT * FROM {self._input(side)}{filters[side]}) AS {side}" for side in "lr"]
         return f"{inputs[0]}\n{join.kind} JOIN {inputs[1]} ON {' AND '.join(conditions)}"
 
     def _group_values(self) -> dict[str, str]:
@@ -337,6 +370,9 @@ def _aggregate(call: AggregateCall, value: str) -> str:
     if call.function in ("SUM", "AVG"):
         total = f"{call.function}({cast(value, call.type)})"
         return cast(total if call.is_null_without_values else f"COALESCE({total}, 0)", call.type)
-    if call.function != "COUNT" and (type_rules.is_nested(call.type) or call.type == "BLOB"):
-        raise unsupported(f"{call.function} over values of the type {type_rules.ksql_type_name(call.type)}")
+    type_ = call.argument.type
+    if call.function != "COUNT" and (type_rules.is_nested(type_) or type_ == "BLOB"):
+        raise unsupported(f"{call.function} over values of the type {type_rules.ksql_type_name(type_)}")
+    if call.function == "COUNT_DISTINCT":
+        return f"COUNT(DISTINCT {value})"
     return f"{_RENAMED_AGGREGATES.get(call.function, call.function)}({value})"

@@ -53,12 +53,15 @@ def sink_definition(sink: SqlRelation, has_time: bool, transactional_prefix: str
     return f"CREATE TEMPORARY TABLE {SINK_TABLE} (\n  {body}\n) {options_clause({**options, **connection})}"
 
 
-def sink_values(sink: SqlRelation, outputs: Sequence[str], time_ms: str | None, window_ms: str | None) -> list[str]:
-    """`outputs`: an expression for each column of the sink."""
+def sink_values(
+    sink: SqlRelation, outputs: Sequence[str], time_ms: str | None, window_ms: str | None, has_key: str | None
+) -> list[str]:
+    """`outputs`: an expression for each column of the sink. `has_key`: a condition without which the key is null."""
     stored = [(column, to_stored(sql, column.type)) for column, sql in zip(sink.columns, outputs, strict=True)]
     values = [sql for column, sql in stored if not column.is_key]
     if sink.key_columns:
         key = key_value(sink, [sql for column, sql in stored if column.is_key])
+        key = key if has_key is None else f"CASE WHEN {has_key} THEN {key} END"
         values.append(key if sink.window_size_ms is None else _windowed_key(sink, key, window_ms or ""))
     return values + ([] if time_ms is None else [f"TO_TIMESTAMP_LTZ({time_ms}, 3)"])
 

@@ -18,6 +18,8 @@ _SIMPLE_TYPES: Final = {
     "DATE": "DATE",
     "TIMESTAMP": "TIMESTAMP(3)",
 }
+_OFFSET: Final = r":[\d.]+ ?([-+])(\d\d):?(\d\d)? *$"
+_ZONE: Final = r"(?<=:\d\d|\.\d{1,9})(Z| ?[-+]\d\d(:?\d\d)?)$"
 
 
 def unsupported(what: str, hint: str = "leave out --engine flink") -> UsageError:
@@ -82,6 +84,19 @@ def epoch_ms(timestamp: str) -> str:
 def timestamp_of(ms: str) -> str:
     """Sessions run in UTC."""
     return f"CAST(TO_TIMESTAMP_LTZ({ms}, 3) AS TIMESTAMP(3))"
+
+
+def parsed_time(text: str, type_: str) -> str:
+    """Return a TIMESTAMP or DATE in UTC for ISO 8601 text with an optional offset; NULL for other text. Flink's own
+    cast takes no offset."""
+    local = f"REGEXP_REPLACE(REPLACE(TRIM({text}), 'T', ' '), '{_ZONE}', '')"
+    hours, minutes = (
+        f"COALESCE(TRY_CAST(REGEXP_EXTRACT({text}, '{_OFFSET}', {group}) AS BIGINT), 0)" for group in (2, 3)
+    )
+    sign = f"CASE WHEN REGEXP_EXTRACT({text}, '{_OFFSET}', 1) = '-' THEN -1 ELSE 1 END"
+    whole = f"REGEXP_REPLACE({local}, '(?<= \\d\\d:\\d\\d)$', ':00')"
+    ms = f"{epoch_ms(f'TRY_CAST({whole} AS TIMESTAMP(3))')} - {sign} * ({hours} * 60 + {minutes}) * 60000"
+    return cast(f"FLOOR({timestamp_of(ms)} TO DAY)", type_) if type_ == "DATE" else timestamp_of(ms)
 
 
 def stored_type(type_: str) -> str:

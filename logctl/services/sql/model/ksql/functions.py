@@ -73,6 +73,8 @@ def call_function(
     is_rounded_int = name in ("ROUND", "TRUNC") and [argument.type for argument in arguments] == ["INTEGER"]
     if is_rounded_int and not rules.keeps(FormerRule.ROUNDED_INT):
         arguments = [widened(arguments[0], "BIGINT")]
+    if name == "EXTRACTJSONFIELD":
+        node.meta["writes_json_null"] = not rules.keeps(FormerRule.JSON_NULL)
     for form in FUNCTIONS[name]:
         if result := form.apply(name, arguments, rules):
             return result

@@ -40,9 +40,10 @@ class TableFunctionScope:
         array = self._argument(node)
         if node.name == "CUBE_EXPLODE":
             array = SqlExpression(_COMBINATIONS.format(array.sql), f"{array.type}[]")
-        if array not in self.arrays:
+        texts = [known.sql for known in self.arrays]
+        if array.sql not in texts:
             self.arrays.append(array)
-        name = f"e{self.arrays.index(array)}"
+        name = f"e{[*texts, array.sql].index(array.sql)}"
         tree = exp.Column(this=exp.Identifier(this=name, quoted=False))
         return SqlExpression(name, types.element_type(array.type), tree)
 
@@ -59,4 +60,4 @@ class TableFunctionScope:
             given = ", ".join(types.ksql_type_name(argument.type) for argument in arguments)
             hint = f"Write {name}(ARRAY). MAP_KEYS and MAP_VALUES give the arrays of a MAP."
             raise refusal(node, f"The table function {name} does not take the argument types ({given}).", hint)
-        return arguments[0]._replace(tree=None)
+        return arguments[0]
