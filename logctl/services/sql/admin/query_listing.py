@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.columns import DETAIL, USEFUL, count, frequency, moment, plain
+from logctl.admin.listings.columns import DETAIL, USEFUL, count, frequency, moment, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, rate_count_text, size_text, time_text
@@ -152,9 +152,13 @@ DESCRIBED_QUERIES: Final = Listing(
             plain("GROUP", "group"),
             plain("INSTANCE", "instance"),
             plain("ADVICE", "advice"),
-            plain("FORMER-RULES", "former_rules"),
             plain("STATEMENT", "statement"),
+            plain("FORMER-RULES", "former_rules"),
             count("UNMATCHED", "unmatched"),
+            plain("STATE-SAVED", "is_state_saved"),
+            plain("CHANGELOG-TOPIC", "changelog_topic"),
+            size("CHANGELOG-SIZE", "changelog_bytes"),
+            plain("CHANGELOG-PROBLEM", "changelog_problem"),
         ),
     ),
     OfCluster,

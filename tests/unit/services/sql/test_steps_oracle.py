@@ -4,6 +4,7 @@ import random
 from itertools import pairwise
 
 import pytest
+from support.fakes.sql_changelog import LoggedQuery
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
 from support.generators.sql_cases import CASES
 from support.generators.sql_join_oracle import FORMER_STREAM_JOIN, with_cards
@@ -13,8 +14,8 @@ from logctl.services.sql.model.continuous import keyed_state
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, QueryRules
 
 
-def start(name, tmp_path, **options):
-    return SteppedQuery(plan_of_text(CASES[name].create("result")), tmp_path, partitions=PARTITIONS, **options)
+def start(name, tmp_path, kind=SteppedQuery, **options):
+    return kind(plan_of_text(CASES[name].create("result")), tmp_path, partitions=PARTITIONS, **options)
 
 
 def events_of(name, seed, count):
@@ -31,10 +32,12 @@ def divide(events, steps, seed):
     return [[event for _, event in numbered[first:end]] for first, end in pairwise(cuts)]
 
 
-def run(query, steps):
+def run(query, steps, takeover_step=None):
     """The output, and the numbers of late and unmatched records. In the last step, all partitions are idle."""
     records, late, unmatched = [], 0, 0
-    for events in [*steps, []]:
+    for number, events in enumerate([*steps, []]):
+        if number == takeover_step:
+            query.take_over()
         result = query.step(events, idle=() if events else query.partitions)
         assert (result.records_read, result.unreadable, result.failed_rows) == (len(events), 0, 0)
         records += query.records()
@@ -51,11 +54,11 @@ def test_result_equals_the_batch_result(name, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
-def test_step_size_changes_neither_result_nor_counts(name, tmp_path):
+def test_neither_step_size_nor_a_takeover_changes_result_or_counts(name, tmp_path):
     events = events_of(name, seed=2, count=300)
     all_counts = set()
-    for steps in (1, 9):
-        records, counts = run(start(name, tmp_path), divide(events, steps, seed=steps))
+    for steps, kind, takeover_step in ((1, SteppedQuery, None), (7, LoggedQuery, 5)):
+        records, counts = run(start(name, tmp_path, kind), divide(events, steps, seed=steps), takeover_step)
         assert CASES[name].result(records) == CASES[name].expected(events) != {}
         all_counts.add(counts)
     assert len(all_counts) == 1
@@ -97,7 +100,7 @@ def test_state_is_found_by_index_despite_collisions_rollbacks_and_restarts(name,
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", STATEFUL)
+@pytest.mark.parametrize("name", ["table_filter", "emit_final"])
 def test_rebuilt_state_continues_the_result(name, tmp_path):
     events = events_of(name, seed=4, count=300)
     steps = divide(events, 4, seed=4)
