@@ -62,9 +62,7 @@ def wanted_keys(database: duckdb.DuckDBPyConnection, relation: SqlRelation, tabl
     rows = ", ".join(f"({', '.join(row)}, 0, true)" for row in itertools.product(*values))
     names = ", ".join(quote_name(column.name) for column in relation.key_columns)
     database.execute(f"CREATE OR REPLACE TEMP VIEW wanted_keys ({names}, ROWTIME, _is_tombstone) AS VALUES {rows}")
-    only_key = relation._replace(
-        columns=relation.key_columns, value_format="NONE", window_size_ms=None, has_sessions=False
-    )
+    only_key = relation.without_value()._replace(window_size_ms=None, has_sessions=False)
     return {record.key or b"" for record in RowEncoder(only_key, None).encode(database, "wanted_keys")}
 
 

@@ -58,10 +58,10 @@ def foreign_payloads(
 
 def row_documents(part: RecordPart, root: ColumnType, *, is_unwrapped: bool) -> Callable[[str], Any]:
     """The function gives a row's JSON text the names and forms of the schema whose type is `root`."""
-    row, omit_nulls = row_type(part.columns), part.format == "JSON_SR"
+    row = row_type(part.columns)
     if is_unwrapped:
-        return lambda text: _respelled(exact_json.loads(text)[row.names[0]], row.members[0], root, omit_nulls)
-    return lambda text: _respelled(exact_json.loads(text), row, root, omit_nulls)
+        return lambda text: _respelled(exact_json.loads(text)[row.names[0]], row.members[0], root)
+    return lambda text: _respelled(exact_json.loads(text), row, root)
 
 
 def schema_misfit(ours: ColumnType, theirs: ColumnType, *, is_current: bool, path: str = "") -> str:
@@ -96,7 +96,7 @@ def protobuf_message(registered: RegisteredCodec, name: str | None) -> Any:
     return next(message for message in codec.message_types() if message.full_name == full_name)
 
 
-def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, omit_nulls: bool) -> Any:
+def _respelled(value: Any, ours: ColumnType, theirs: ColumnType) -> Any:
     if value is None:
         return None
     if not ours.is_nested:
@@ -104,14 +104,13 @@ def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, omit_nulls: boo
     if ours.kind == "STRUCT":
         fields = {name.lower(): (name, member) for name, member in theirs.fields()}
         pairs = ((value[name], member, *fields[name.lower()]) for name, member in ours.fields())
-        items = {name: _respelled(item, member, other, omit_nulls) for item, member, name, other in pairs}
-        omitted = items if omit_nulls else theirs.defaulted
-        kept = {name: item for name, item in items.items() if item is not None or name not in omitted}
+        items = {name: _respelled(item, member, other) for item, member, name, other in pairs}
+        kept = {name: item for name, item in items.items() if item is not None or name not in theirs.defaulted}
         return dict.fromkeys(theirs.null_filled) | kept
     members = (ours.members[0], theirs.members[0])
     if ours.kind == "ARRAY":
-        return [_respelled(item, *members, omit_nulls) for item in value]
-    entries = {key: _respelled(item, *members, omit_nulls) for key, item in value.items()}
+        return [_respelled(item, *members) for item in value]
+    entries = {key: _respelled(item, *members) for key, item in value.items()}
     return [{"key": key, "value": item} for key, item in entries.items()] if theirs.has_connect_form else entries
 
 

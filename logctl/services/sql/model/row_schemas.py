@@ -143,16 +143,18 @@ def _json_keywords(column_type: ColumnType, members: list[dict[str, Any]]) -> di
     return _JSON_SCHEMA[column_type.kind]
 
 
-def _message(struct_type: ColumnType, name: str, part: RecordPart, imports: set[str]) -> str:
+def _message(struct_type: ColumnType, name: str, part: RecordPart, imports: set[str], *, is_entry: bool = False) -> str:
     lines = []
     nullable = part.options.nullable or ("OPTIONAL" if part.format == "PROTOBUF" else None)
+    if is_entry and (part.format, nullable) == ("PROTOBUF_NOSR", "OPTIONAL"):
+        nullable = None  # Connect leaves out the zeros of an entry, and no schema tells a reader so
     for number, (field, member) in enumerate(struct_type.fields(), 1):
         item, option = member.members[0] if member.kind in ("ARRAY", "MAP") else member, ""
         declared = {"ARRAY": "repeated {}", "MAP": "map<string, {}>"}.get(member.kind)
         if member.kind == "MAP" and has_map_entries(part):
             declared, item_name = "repeated {}", f"Map{number}Entry"
             item = ColumnType("STRUCT", (ColumnType("VARCHAR"), item), ("key", "value"))
-            lines.append(_message(item, item_name, part, imports))
+            lines.append(_message(item, item_name, part, imports, is_entry=True))
         elif item.kind == "STRUCT":
             item_name = f"Struct{number}"
             lines.append(_message(item, item_name, part, imports))

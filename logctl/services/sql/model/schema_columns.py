@@ -163,7 +163,9 @@ class SchemaTypes:
         properties = {name: field for part in parts for name, field in part.named("properties").items()}
         if properties and "object" in kinds and (kinds == {"object"} or "type" not in notes):
             fields = sorted(properties.items(), key=_connect_index) if self._as_connect else properties.items()
-            return _struct(((name, self.of_json_schema(field, inner)) for name, field in fields), outer)
+            struct = _struct(((name, self.of_json_schema(field, inner)) for name, field in fields), outer)
+            omitted = (name for name, field in fields if not (self._as_connect and _names_null(field.source)))
+            return struct._replace(defaulted=tuple(omitted))
         for part in parts:
             choices = (*part.named("oneOf").values(), *part.named("anyOf").values())
             if len(others := [choice for choice in choices if choice.types != {"null"}]) == 1:
@@ -208,6 +210,12 @@ def _with_avro_defaults(struct: ColumnType, record: AvroType) -> ColumnType:
         null_filled=tuple(name for name in without_default if name in nullable),
         defaulted=tuple(name for name in with_default if name not in nullable),
     )
+
+
+def _names_null(schema: Any) -> bool:
+    """Return whether a JSON Schema has null as a choice of its own, as Connect writes an optional field."""
+    choices = schema.get("oneOf") if isinstance(schema, dict) else None
+    return isinstance(choices, list) and {"type": "null"} in choices
 
 
 def _connect_index(field: tuple[str, Any]) -> int:

@@ -49,3 +49,18 @@ def test_each_kind_of_query_reads_headers_and_the_schema_ids_in_them(operator, t
             )
     operator.sql("DROP STREAM traced", "--yes")
     assert "read-only" in operator.sql("DROP STREAM orders DELETE TOPIC", "--yes", code=1).err
+
+
+def test_masks_hold_for_header_columns_and_for_protobuf_without_a_registry(operator) -> None:
+    producer = Producer({"bootstrap.servers": operator.address})
+    producer.produce("orders", b"\n\x044111", b"k", headers={"pin": b"1234"})
+    assert producer.flush(PATIENCE_S) == 0
+    operator.apply(
+        "CREATE TABLE cards (k STRING PRIMARY KEY, card STRING, pin BYTES HEADER('pin')) "
+        "WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='PROTOBUF_NOSR', WRAP_SINGLE_VALUE=true)"
+    )
+    pull = "SELECT card, pin FROM cards WHERE k = 'k'"
+    assert operator.rows(pull) == [["4111", "1234"]]
+    for text in (pull, f"SET 'auto.offset.reset' = 'earliest'; {pull} EMIT CHANGES LIMIT 1"):
+        masked = operator.sql(text, "-o", "csv", "--no-headers", "-X", "logctl.mask=value:$.card header:pin")
+        assert masked.out.split() == [",***"]

@@ -146,9 +146,9 @@ def test_delimited_rows_come_back_with_any_delimiter(database, delimiter):
 
 
 def test_delimited_has_the_quotes_of_commons_csv_unless_the_first_release_stored_the_relation(database):
-    relation, row = stream("a INT, b INT, c STRING, d STRING", "VALUE_FORMAT='DELIMITED'"), "-1, -2, '#x', 'y '"
-    assert values(database, relation, row) == [b'"-1",-2,"#x","y "']
-    assert values(database, stored_by_first_release(relation), row) == [b"-1,-2,#x,y "]
+    relation, row = stream("a INT, b DOUBLE, c STRING, d STRING", "VALUE_FORMAT='DELIMITED'"), "-1, -2e7, '#x', 'y '"
+    assert values(database, relation, row) == [b'"-1",-2.0E7,"#x","y "']
+    assert values(database, stored_by_first_release(relation), row) == [b"-1,-20000000.0,#x,y "]
     assert decoded(database, relation, [b'"",,"",'])[0] == [(None, None, "", None)]
 
 
@@ -207,7 +207,8 @@ def test_protobuf_has_each_form_of_nulls_with_and_without_a_registry(database, r
     for data_format, head in (("PROTOBUF_NOSR", b""), ("PROTOBUF", ID_1 + b"\0"))[: 1 + bool(nullable)]:
         relation = stream("a INT, b STRING, m MAP<STRING, INT>", f"VALUE_FORMAT='{data_format}'{option}")
         assert values(database, relation, "0, NULL, MAP {'k': NULL}", registry=registry) == [head + payload]
-        assert decoded(database, relation, [head + payload], schemas=registry.for_logctl())[0] == [row]
+        wanted = (*row[:2], {"k": 0}) if (data_format, nullable) == ("PROTOBUF_NOSR", "OPTIONAL") else row
+        assert decoded(database, relation, [head + payload], schemas=registry.for_logctl())[0] == [wanted]
 
 
 def test_protobuf_without_a_registry_skips_later_fields_but_not_another_type(database):
@@ -296,12 +297,12 @@ def test_a_decimal_without_a_precision_has_38_digits_and_a_longer_decimal_is_nam
 
 def test_connect_s_json_schema_gives_the_order_of_columns_and_times_as_numbers(database, registry):
     moment = {"type": "integer", "title": "org.apache.kafka.connect.data.Timestamp", "connect.index": 1}
-    properties = {"at": moment, "id": {"type": "string", "connect.index": 0}}
+    properties = {"at": moment, "id": {"oneOf": [{"type": "null"}, {"type": "string"}], "connect.index": 0}}
     registry.add("t-value", SchemaSource("JSON", json.dumps({"type": "object", "properties": properties})))
     relation = stream("", "VALUE_FORMAT='JSON_SR'", registry)
     assert list(types(relation).items()) == [("ID", "VARCHAR"), ("AT", "TIMESTAMP")]
-    assert values(database, relation, "'a', '1970-01-01 00:00:01'", registry=registry) == [
-        ID_1 + b'{"id":"a","at":1000}'
+    assert values(database, relation, "NULL, '1970-01-01 00:00:01'", registry=registry) == [
+        ID_1 + b'{"id":null,"at":1000}'
     ]
 
 

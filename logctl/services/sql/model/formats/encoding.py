@@ -19,7 +19,8 @@ from logctl.services.sql.model.formats.rules import (
     check_writable,
     record_parts,
 )
-from logctl.services.sql.model.ksql.rules import FIRST_VERSION
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION, QueryRules
+from logctl.services.sql.model.ksql.value_texts import value_text
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.records import NewRecord
 
@@ -152,14 +153,15 @@ def _json_value(value: str, column_type: ColumnType, has_iso_times: bool, depth:
 
 
 def _delimited(value: str, column_type: ColumnType, part: RecordPart, *, is_first: bool) -> str:
-    """A field of a line. The quotes are those of Java's Commons CSV, so that equal keys have ksqlDB's bytes. Empty text
-    is always in quotes, which tells it from a null."""
+    """A field of a line. Doubles are Java's and quotes those of Commons CSV, so that keys have ksqlDB's bytes. Empty
+    text is always in quotes, which tells it from a null."""
     pattern = rf'^$|["\x{{{ord(part.options.delimiter or ","):x}}}\r\n]'
     if part.version == FIRST_VERSION:
         pattern += r"|^\x{FEFF}"
     else:
         pattern += r"|[\x00- ]$|" + ("^[^0-9A-Za-z]" if is_first else r"^[\x00-#]")
-    text = _field_text(value, column_type)
+    is_java_double = column_type.kind == "DOUBLE" and part.version != FIRST_VERSION
+    text = value_text(value, "DOUBLE", QueryRules()) if is_java_double else _field_text(value, column_type)
     quoted = f"""'"' || replace({text}, '"', '""') || '"'"""
     return f"coalesce(CASE WHEN regexp_matches({text}, {quote_text(pattern)}) THEN {quoted} ELSE {text} END, '')"
 

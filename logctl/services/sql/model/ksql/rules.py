@@ -46,7 +46,7 @@ class FormerRule(Enum):
         "the ROWTIME, ROWPARTITION and ROWOFFSET of each input."
     )
     KEY_OF_NULLS = "A record without a key gets a key whose columns are null; in a new query it has no key."
-    FEWER_QUOTES = 'DELIMITED quotes only the fields that need it; a new query has ksqlDB\'s quotes, as in "-1".'
+    FEWER_QUOTES = 'DELIMITED writes a row as -1,10000000.0; a new query writes ksqlDB\'s "-1",1.0E7.'
     BARE_ROWVAL = "The only value column, ROWVAL, is written bare; a new query needs WRAP_SINGLE_VALUE=false for that."
 
 
