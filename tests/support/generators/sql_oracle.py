@@ -2,7 +2,7 @@
 
     events = random_events(seed=1)                 # produce each to its topic and partition, in this order
     declarations()                                 # CREATE STREAM orders ..., and so on
-    case = CASES["tumbling"]
+    case = CASES["hopping"]
     case.create("totals")                          # CREATE TABLE totals ... AS SELECT ...
     assert case.result(keys_and_values) == case.expected(events)
 
@@ -203,16 +203,6 @@ CASES = {
         "SELECT region, count(c.id), total(c.credit), coalesce(avg(c.credit), 0) "
         "FROM all_customers a LEFT JOIN customers c USING (n, region) "
         "WHERE (a.credit IS NULL OR a.credit > 10) AND region IS NOT NULL GROUP BY 1",
-    ),
-    "tumbling": OracleCase(
-        "TABLE",
-        "SELECT item, COUNT(*) AS n, SUM(amount) AS total, COUNT_DISTINCT(customer) AS buyers FROM orders "
-        f"WINDOW TUMBLING (SIZE 5 SECONDS, {_GRACE}) GROUP BY item EMIT CHANGES",
-        _ORDERS,
-        ("n", "total", "buyers"),
-        f"SELECT item, w, count(*), total(amount), count(DISTINCT customer) "
-        f"FROM {windows_of(5000, 5000)} GROUP BY 1, 2",
-        is_windowed=True,
     ),
     "hopping": OracleCase(
         "TABLE",

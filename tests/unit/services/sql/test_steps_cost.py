@@ -78,6 +78,21 @@ def test_small_step_scans_no_large_state(name, tmp_path):
 
 
 @pytest.mark.slow
+def test_small_step_moves_few_of_the_open_sessions_of_a_group(tmp_path):
+    def orders(times_ms):
+        return [OracleEvent("orders", 0, time_ms, "k", {"item": "a"}) for time_ms in times_ms]
+
+    select = "SELECT item, COUNT(*) FROM orders WINDOW SESSION (1 SECOND) GROUP BY item EMIT CHANGES"
+    query = profiled_query(select, tmp_path)
+    query.step(orders(range(0, 2000 * KEYS, 2000)))
+
+    query.database.scanned_rows = 0
+    assert query.rows(*orders([1000]))[-1] == ("a", 3)
+    assert query.database.scanned_rows < 100
+    assert len(query.database.execute("FROM step_stored_sessions").fetchall()) < KEYS / 5
+
+
+@pytest.mark.slow
 def test_small_step_reads_few_of_the_distinct_values_of_a_group(tmp_path):
     def orders(amounts):
         return [OracleEvent("orders", 0, 0, "k", {"item": "a", "amount": amount}) for amount in amounts]

@@ -72,7 +72,14 @@ def test_former_join_of_streams_keeps_its_result(tmp_path):
     assert case.result(records) == case.expected(events) != CASES["full_stream_join"].expected(events)
 
 
-STATEFUL = ["table_filter", "collecting", "table_collecting", "emit_final", "table_join_window", "stream_join_window"]
+STATEFUL = [
+    "table_filter",
+    "collecting",
+    "table_collecting",
+    "final_sessions",
+    "table_join_window",
+    "stream_join_window",
+]
 
 
 @pytest.mark.slow
