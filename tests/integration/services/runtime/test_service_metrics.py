@@ -127,6 +127,7 @@ def test_a_query_has_the_figures_of_the_shell_until_it_is_terminated(site: Monit
     assert [sample.labels["state"] for sample in states if sample.value] == ["paused"]
     assert seen.value("logctl_sql_query_failures_total", query=other.id) >= 1
     assert (seen.value("logctl_sql_leader"), seen.value("logctl_service_ready")) == (1, 1)
+    assert not seen.select("logctl_sql_query_unmatched_records_total", query=query.id)
     assert_documented(seen, "SQL service")
     topics.sql(f"TERMINATE {query.id};")
     settles(lambda: query.id in scrape(address).text, False, PATIENCE_S)

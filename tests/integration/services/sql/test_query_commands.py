@@ -38,6 +38,15 @@ def test_a_query_is_listed_with_its_lag_and_its_counters(operator) -> None:
     assert [query["lag"] for query in operator.listed()] == [None, None]
 
 
+def test_unmatched_records_are_shown_only_for_a_query_that_counts_them(operator) -> None:
+    operator.apply(ORDERS, TOTALS, LARGE)
+    operator.report("LARGE", "running")
+    operator.report("TOTALS", "running", unmatched=1234)
+    assert [query["unmatched"] for query in operator.listed()] == [None, 1234]
+    assert operator.run("query", "describe", "totals").out.count("without a join partner: 1,234") == 1
+    assert "join partner" not in operator.run("query", "describe", "large").out
+
+
 def test_pause_resume_and_terminate(operator) -> None:
     operator.apply(ORDERS, TOTALS, LARGE)
     paused = operator.run("query", "pause", "totals", "-y", "-o", "json").json

@@ -67,6 +67,8 @@ def check_result(topics: SqlTopics, name: str, events: list[OracleEvent]) -> Non
     if case.kind == "STREAM":  # a join's last unmatched rows may follow the last watermark
         done["written"] = case.expected(events).total()
     status = topics.wait_for(topics.query(name), **done)
+    if name == "table_join":
+        assert status.unmatched == sum(event.topic == "orders" and bool(event.value) for event in read) - status.written
     wait_until(lambda: len(topics.records(name)) >= status.written, f"the markers of {name}", PATIENCE_S)
     records = topics.records(name)
     assert (len(records), case.result(records)) == (status.written, case.expected(events)), name

@@ -72,6 +72,16 @@ def test_a_stream_is_joined_with_all_rows_of_the_table(operator, monkeypatch) ->
     with pushed(operator, join) as answer:
         operator.produce("orders", order("a", 1), order("b", 1))
         assert take(answer, 2) == [("a", "city of a"), ("b", None)]
+        assert any("1 record had no join partner" in notice for notice in answer.notices)
+
+
+def test_a_join_of_tables_knows_the_earlier_rows_of_both_without_showing_them(operator) -> None:
+    operator.apply(CUSTOMERS.replace("customers", "cities").replace("city VARCHAR", "size INT"))
+    operator.produce("customers", 'a|{"city": "Oslo"}', 'b|{"city": "Rome"}')
+    operator.produce("cities", 'Oslo|{"size": 1}', 'Rome|{"size": 2}')
+    with pushed(operator, "SELECT c.id, size FROM customers c JOIN cities t ON city = t.id EMIT CHANGES") as answer:
+        operator.produce("cities", 'Rome|{"size": 3}')
+        assert take(answer, 1) == [("b", 3)]
 
 
 def test_an_aggregate_of_a_table_counts_the_earlier_rows_without_showing_them(operator) -> None:
