@@ -91,6 +91,12 @@ def test_top_keeps_equal_values_and_the_earlier_row_of_them(start):
     assert query.rows(row(n=5, s="a"), row(n=7)) == [("a", [7, 5, 5], [7, 5, 1], best)]
 
 
+def test_failing_column_of_top_is_null_and_the_row_stays(start):
+    query = start("TOPK(n, 6 / n, 2)")
+    assert query.rows(row(n=0), row(n=3)) == [("a", [{"sort_col": 3, "col0": 2}, {"sort_col": 0, "col0": None}])]
+    assert query.last.failed_rows == 1
+
+
 def test_bytes_and_strings_sort_as_in_java(start):
     encoded = [base64.b64encode(value).decode() for value in (b"\x01\xff", b"\x80", b"\x01", b"\x01\x00")]
     descending = [b"\x01\x00", b"\x01\xff", b"\x01", b"\x80"]
@@ -159,6 +165,13 @@ def test_emptied_group_stays_also_if_one_step_fills_and_empties_it(start):
     empty = (0, 0.0, 0.0, 0.0, [], {})
     assert query.rows(row(g="b", n=2), deletion(), row(None)) == [("a", *empty), ("b", *empty)]
     assert query.last.failed_rows == 1
+
+
+def test_moved_row_leaves_its_group_before_it_joins_the_next(start):
+    query = start("COUNT(*)", "t")
+    query.rows(row(g="b"))
+    assert query.rows(row(g="a")) == [("b", 0), ("a", 1)]
+    assert query.rows(row(g="b")) == [("a", 0), ("b", 1)]
 
 
 def test_emptied_group_follows_having(start):

@@ -90,8 +90,7 @@ class GroupAggregation:
     @property
     def _is_grouped(self) -> str:
         """A row with a null grouping value belongs to no group."""
-        connective = " OR " if self._plan.groups_partial_keys else " AND "
-        return f"_passes AND ({connective.join(f'{name} IS NOT NULL' for name in self._groups) or 'true'})"
+        return " AND ".join(["_passes", *(f"{name} IS NOT NULL" for name in self._groups)])
 
     def _evaluate_stream(self, rows: str, carried: list[str]) -> None:
         present = f"(FROM {rows} WHERE NOT _is_tombstone)"
@@ -178,7 +177,12 @@ class GroupAggregation:
         """A group that was in the result, and no longer is, gets a tombstone."""
         window = f", {self._window_end} AS _window_end_ms" if self._plan.window else ", NULL::BIGINT AS _window_ms"
         changes = f"(SELECT *, NOT _passes AS _is_tombstone{window} FROM step_results WHERE _passes OR _is_in_result)"
-        self._output.fill(changes, ", ".join(["_time_ms", "_is_tombstone DESC", *reversed(self._keys)]))
+        order = ["_time_ms", "_is_tombstone DESC", *reversed(self._keys)]
+        if self._source_rows is not None:
+            # A row leaves its old group before it joins the new group.
+            same_group = " AND ".join(f"old.{key} IS NOT DISTINCT FROM changed.{key}" for key in self._keys) or "true"
+            order.insert(1, f"EXISTS (FROM step_retracted AS old WHERE {same_group}) DESC")
+        self._output.fill(f"{changes} AS changed", ", ".join(order))
 
 
 def _grouping_value(value: SqlExpression) -> SqlExpression:

@@ -195,8 +195,6 @@ class QueryPlan(NamedTuple):
     sets_timestamps: bool = False
     keeps_empty_groups: bool = False
     """A group stays in the result when the last row of the table has left it."""
-    groups_partial_keys: bool = False
-    """A row belongs to a group unless all its grouping values are null."""
 
     @property
     def inputs(self) -> tuple[SqlRelation, ...]:

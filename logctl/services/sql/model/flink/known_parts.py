@@ -10,7 +10,7 @@ from logctl.services.sql.model.flink.syntax import unsupported
 TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "QueryPlan": (
         "source", "sink", "outputs", "joins", "where", "group_by", "window", "aggregates", "having", "emit_final",
-        "keeps_empty_groups", "groups_partial_keys", "exploded", "sets_timestamps",
+        "keeps_empty_groups", "exploded", "sets_timestamps",
     ),
     "SqlRelation": (
         "key_options", "value_options", "is_source", "version",

@@ -307,8 +307,6 @@ class _QueryStages:
     def _grouped_rows(self, columns: Mapping[str, str]) -> str:
         """A query for the columns of each row that belongs to a group."""
         conditions = [f"{sql} IS NOT NULL" for sql in self._group_values().values()]
-        if self._plan.groups_partial_keys:
-            conditions = [f"({' OR '.join(conditions)})"]
         named = ", ".join(f"{sql} AS {name}" for name, sql in columns.items()) or "1 AS v"
         return f"SELECT {named}\nFROM {self._filtered(*conditions)}"
 

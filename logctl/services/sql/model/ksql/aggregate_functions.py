@@ -9,6 +9,7 @@ from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import TABLE_AGGREGATES, AggregateCall, AggregateFunction, SqlExpression
 from logctl.services.sql.model.database import quote_name, quote_text
+from logctl.services.sql.model.expression_text import isolated
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.refusals import refusal
 
@@ -115,7 +116,7 @@ def _aggregated_value(name: AggregateFunction, arguments: Sequence[SqlExpression
     if len(arguments) > 1:
         names = ["x", "y"] if name == "CORRELATION" else ["sort_col", *(f"col{n}" for n in range(len(arguments) - 1))]
         fields = dict(zip(names, arguments, strict=True))
-        packed = ", ".join(f"{field} := {argument.sql}" for field, argument in fields.items())
+        packed = ", ".join(f"{field} := {isolated(argument.sql)}" for field, argument in fields.items())
         return SqlExpression(f"struct_pack({packed})", types.struct_type((f, a.type) for f, a in fields.items()))
     if name == "SUM_LIST":
         type_ = _sum_type(types.element_type(first.type))

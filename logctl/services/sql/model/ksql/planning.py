@@ -163,17 +163,9 @@ def _plan_groups(
         having=having,
         emit_final=select.emit_final,
         keeps_empty_groups=plan.source.kind == "TABLE" and not rows.rules.keeps(FormerRule.EMPTY_GROUP_DELETED),
-        groups_partial_keys=_is_stream_key(group_by, rows) and not rows.rules.keeps(FormerRule.PARTIAL_KEY_SKIPPED),
     )
     keys = [ResultKey((f"g{n}",), f"the GROUP BY {_label(node)}") for n, node in enumerate(select.group_by)]
     return with_window(plan, select.window), columns, keys
-
-
-def _is_stream_key(group_by: Sequence[SqlExpression], rows: RowScope) -> bool:
-    """Return whether a stream is grouped by its key of several columns. ksqlDB then takes each key as it is."""
-    source, *joined = rows.inputs
-    key = [source.column(column.name).sql for column in source.relation.key_columns]
-    return source.relation.kind == "STREAM" and not joined and len(key) > 1 and key == [value.sql for value in group_by]
 
 
 def _plan_partitioning(

@@ -23,7 +23,6 @@ class FormerRule(Enum):
 
     NULL_SUM = "SUM and AVG of no values are null; in a new query they are 0."
     EMPTY_GROUP_DELETED = "A group that loses its last row is deleted; a new query keeps it, with a count of 0."
-    PARTIAL_KEY_SKIPPED = "A record with a null in a key column is in no group; a new query groups the record."
     NULL_COMPARISONS = "A comparison, BETWEEN or IN with null is null; in a new query it is false."
     NULL_CONCATENATION = "|| and + with a null string are null; in a new query || skips the null, and + writes 'null'."
     DOUBLE_TEXT = "A DOUBLE as a string is 10000000000.0; in a new query it is 1.0E10."
