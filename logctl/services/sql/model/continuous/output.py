@@ -51,10 +51,11 @@ class StepOutput:
         for sessions also `_window_end_ms`. A tombstone keeps the columns that identify its row."""
         columns = [
             name
-            if column.is_key or expression.sql in _WINDOW_BOUNDS
+            if column.is_key or self.expressions[name].sql in _WINDOW_BOUNDS
             else f"CASE WHEN NOT _is_tombstone THEN {name} END AS {name}"
-            for (name, expression), column in zip(self.expressions.items(), self._sink.columns, strict=True)
+            for name, column in zip(self._columns, self._sink.columns, strict=True)
         ]
+        columns += self._flags
         columns += ["_is_tombstone", "_window_ms", *(["_window_end_ms"] if self._sink.has_sessions else [])]
         columns.append(f"{self._time()} AS _record_ms")
         self.count = self._tables.fill("step_output", f"SELECT {', '.join(columns)} FROM {rows} ORDER BY {order}")
