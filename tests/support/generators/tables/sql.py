@@ -10,7 +10,10 @@ from logctl.services.sql.model.continuous.plan import TABLE_AGGREGATES
 from logctl.services.sql.model.flink.known_parts import TRANSLATED_VALUES
 from logctl.services.sql.model.flink.ksql_expressions import TRANSLATED_FUNCTIONS
 from logctl.services.sql.model.ksql.aggregate_functions import AGGREGATE_FORMS
+from logctl.services.sql.model.ksql.array_functions import ARRAY_FUNCTIONS
+from logctl.services.sql.model.ksql.bytes_functions import BYTES_FUNCTIONS
 from logctl.services.sql.model.ksql.functions import FUNCTIONS
+from logctl.services.sql.model.ksql.json_functions import JSON_FUNCTIONS
 from logctl.services.sql.model.ksql.signatures import FunctionForm
 from logctl.services.sql.model.ksql.text_functions import TEXT_FUNCTIONS
 from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
@@ -22,10 +25,13 @@ _AGGREGATE_RESULTS: Final = {"{value}": "the argument's type", "{value}[]": "`AR
 
 def functions() -> str:
     subjects = {
-        "Numbers, nulls, arrays and maps": FUNCTIONS.keys() - TEXT_FUNCTIONS.keys() - TIME_FUNCTIONS.keys(),
+        "Arrays and maps": ARRAY_FUNCTIONS.keys(),
         "Strings": TEXT_FUNCTIONS.keys(),
+        "Bytes": BYTES_FUNCTIONS.keys(),
+        "JSON": JSON_FUNCTIONS.keys(),
         "Dates and times": TIME_FUNCTIONS.keys(),
     }
+    subjects = {"Numbers and nulls": FUNCTIONS.keys() - set().union(*subjects.values()), **subjects}
     return "\n".join([_aggregates(), *(_table(subject, names) for subject, names in subjects.items())])
 
 
@@ -63,5 +69,6 @@ def _table(subject: str, names: Iterable[str]) -> str:
 def _result(form: FunctionForm) -> str:
     if form.parameters.startswith("NUMBER") and form.result != "INTEGER":
         return "a number"
-    assert isinstance(form.result, str)
-    return _DERIVED_TYPES.get(form.result) or f"`{ksql_type_name(form.result)}`"
+    if not isinstance(form.result, str):
+        return "`MAP`"
+    return _DERIVED_TYPES.get(form.result) or f"`{ksql_type_name(form.result.format(element='ANY'))}`"

@@ -95,6 +95,8 @@ VALUES = {
     "ARRAY[CAST('NaN' AS DOUBLE), CAST('1_0' AS DOUBLE), CAST(' 1e1 ' AS DOUBLE)]": [None, None, 10],
     "ARRAY[CAST(1.005e0 AS DECIMAL(5, 2)), CAST(weight AS DECIMAL(1, 0))]": [Decimal("1.01"), 3],
     "ARRAY[CAST('2024-07' AS DATE), CAST('2024-07-01T02+02:00' AS TIMESTAMP)]": [datetime(2024, 7, 1)] * 2,
+    "CAST(ARRAY[placed, CAST('2024' AS TIMESTAMP)] AS STRING)": "[2024-07-01 10:30:05.123, 2024-01-01 00:00:00.0]",
+    "CAST(0.045e0 AS DECIMAL(2, 2))": Decimal("0.05"),
     "CAST('YQ' AS BYTES) || CAST('Yg==' AS BYTES)": b"ab",
     "ARRAY[CAST(2.9 AS INT), CAST(-2.9e0 AS INT), CAST('-12' AS INT)]": [2, -2, -12],
     "CAST(weight / 4 AS DECIMAL(3, 2))": Decimal("0.63"),
@@ -241,7 +243,8 @@ VALUES = {
     "PARSE_DATE('2024-07', 'yyyy-MM')": date(2024, 7, 1),
     "PARSE_TIME('10:30 PM', 'hh:mm a')": time(22, 30),
     "STRINGTODATE('1970-01-03', 'yyyy-MM-dd')": 2,
-    "ARRAY[PARSE_DATE('03/02/85', 'dd/MM/yy'), PARSE_DATE('2085-1-34 more', 'yyyy-MM-dd')]": [date(2085, 2, 3)] * 2,
+    "ARRAY[PARSE_DATE('03/02/85', 'dd/MM/yy'), PARSE_DATE('1985- 1-34 more', 'yyyy-MM-dd')]": [date(1985, 2, 3)] * 2,
+    "PARSE_TIMESTAMP('03/02/85', 'dd/MM/yy')": datetime(2085, 2, 3),
     "ARRAY[PARSE_DATE('2026', 'yyyyMMdd'), PARSE_DATE('2026 01', 'yyyy HH')]": [None, None],
     "ARRAY[STRINGTODATE('1970-02-31', 'yyyy-MM-dd'), STRINGTODATE('1970-2-1', 'yyyy-MM-dd')]": [58, None],
     "ARRAY[PARSE_TIME('10:30', 'hh:mm'), PARSE_TIME('1 10', 'd HH'), PARSE_TIME('25', 'HH')]": [None] * 3,
@@ -357,6 +360,13 @@ def test_a_query_of_the_first_version_keeps_its_meaning(database, text, rule, va
     assert (output[:2] == compiled(text)[:2]) == (rule is None)
 
 
+@pytest.mark.parametrize(("version", "names"), [(1, "ID, CITY, N_7"), (2, "ID_1, CITY, N")])
+def test_an_unnamed_field_gets_a_name_that_no_input_has(version, names):
+    text = "SELECT STRUCT(id := 1)->id, address->city, STRUCT(n_7 := 1)->n_7, 1 AS 2nd FROM orders EMIT CHANGES"
+    columns = plan_query(parse_statement(text), RELATIONS, QueryRules(version)).sink.columns
+    assert ", ".join(column.name for column in columns) == f"{names}, 2ND"
+
+
 def test_random_decimal_arithmetic_equals_that_of_fractions(database):
     chance = random.Random(2)
     for _ in range(50):
@@ -396,7 +406,8 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
         ("placed AT TIME ZONE 'UTC'", "AT TIME ZONE is not"),
         ("placed + INTERVAL '1' DAY", "INTERVAL"),
         ("id IN (SELECT id FROM payments)", "subquery"),
-        ("1x", "numeric literal is malformed"),
+        ("1.5x", "numeric literal is malformed"),
+        ("1x", "no column 1X"),
         ("1" * 39, "at most 38 digits"),
         ("1e999", "too large"),
         ("RANDOM()", "not deterministic"),

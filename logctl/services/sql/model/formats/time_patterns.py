@@ -116,7 +116,9 @@ _FIELDS: Final = tuple(dict.fromkeys(part.field for part in _PARTS.values() if p
 _TOKEN: Final = "(?s)'(?:[^']|'')+'|''|" + "|".join(f"{letter}+" for letter in ascii_letters) + "|."
 _RESERVED: Final = "[A-Za-z]+|['{}#]"
 _UNQUOTED: Final = "replace(regexp_replace(_p, '(?s)^''(.+)''$', '\\1'), '''''', '''')"
-_LENIENT_WIDTHS: Final = ((r"\+<(\d)>\)\(\\d", r"{\1})(\\d"), (r"\+<\d>", "+"))
+# Java takes the century that ends 20 years from today. A fixed century gives the same result in a replay.
+_LENIENT_YEAR: Final = "{n} + CASE WHEN {n} < 50 THEN 2000 WHEN {n} < 100 THEN 1900 ELSE 0 END"
+_LENIENT_WIDTHS: Final = ((r"\+<(\d)>\)\(\\d", r"{\1})(\\d"), (r"\(\\d\+<\d>", r"\\s*(\\d+"))
 """Replacements in a regular expression: a number keeps its width only if another number follows directly."""
 
 
@@ -272,7 +274,7 @@ def _assembled(texts: Mapping[str, str], zone: TimeZone, kind: TimeKind) -> str:
     months = ", ".join(f"'{month[:3]}'" for month in _MONTHS)
     afternoon = first("0", half_day="if(lower({0}) = 'pm', 12, 0)")
     numbers = (
-        first("1970", year="{n}", short_year="2000 + {n}"),
+        first("1970", year="{n}", short_year=_LENIENT_YEAR if kind == "LENIENT_DATE" else "2000 + {n}"),
         first("1", month="{n}", month_name=f"list_position([{months}], lower(left({{0}}, 3)))"),
         first("1", day="{n}", day_of_year="{n}"),
         first(afternoon, hour="{n}", clock_hour="{n} % 24", half_day_hour=f"{{n}} % 12 + {afternoon}"),

@@ -23,6 +23,7 @@ from logctl.services.sql.model.ksql.type_rules import (
     TIME_TYPES,
     common_type,
     decimal_digits,
+    decimal_type,
     element_type,
     family,
     is_nested,
@@ -131,15 +132,19 @@ def cast_sql(sql: str, source: str, target: str, rules: QueryRules | None = None
         return _nested_cast_sql(sql, source, target, rules, depth) if family(source) == family(target) else None
     if target in INTEGER_TYPES and family(source) in ("DOUBLE", "DECIMAL"):
         return f"CAST(trunc({sql}) AS {target})"
-    if family(target) == "DECIMAL" and source == "VARCHAR":
-        return f"CAST(replace({sql}, '_', '?') AS {target})"
-    if family(target) == "DECIMAL" and source == "DOUBLE":
-        # Java rounds to the precision, and then to the scale. The factor makes printf round an exact half up.
-        precision = decimal_digits(target)[0]
-        factor = " * 1.0000000000000002e0" if precision < _DOUBLE_DIGITS else ""
-        return f"CAST(printf('%.{precision - 1}e', {sql}{factor}) AS {target})"
+    if family(target) == "DECIMAL" and source in ("VARCHAR", "DOUBLE"):
+        return _decimal_cast_sql(sql, source, target)
     is_plain = source == NULL_TYPE or (is_number(source) and is_number(target))
     return f"CAST({sql} AS {target})" if is_plain else None
+
+
+def _decimal_cast_sql(sql: str, source: str, target: str) -> str:
+    """Java rounds a DOUBLE to the precision, and then to the scale. The factor makes printf round an exact half up."""
+    precision, scale = decimal_digits(target)
+    factor = " * 1.0000000000000002e0" if precision < _DOUBLE_DIGITS else ""
+    text = f"printf('%.{precision - 1}e', {sql}{factor})" if source == "DOUBLE" else f"replace({sql}, '_', '?')"
+    # DuckDB refuses 4.5e-2 for a type without a digit before the point.
+    return f"CAST(CAST({text} AS {decimal_type(precision + 1, scale)}) AS {target})"
 
 
 def _nested_cast_sql(sql: str, source: str, target: str, rules: QueryRules | None, depth: int) -> str | None:

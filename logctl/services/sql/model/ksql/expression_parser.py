@@ -106,7 +106,7 @@ class ExpressionParser(TokenCursor):
         if word := self.take_any("NULL", "TRUE", "FALSE"):
             return exp.Null() if word == "NULL" else exp.Boolean(this=word == "TRUE")
         has_point = self.word() == "." and self._next.token_type == TokenType.NUMBER
-        if not has_point and self._curr.token_type != TokenType.NUMBER:
+        if not has_point and (self._curr.token_type != TokenType.NUMBER or self.is_at_name):
             return None
         number = "0." + self.word(1) if has_point else self.word()
         last = self._next if has_point else self._curr

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import NamedTuple, cast
@@ -32,6 +33,7 @@ def output_columns(
     expanded = [each for item in items for each in _expand(item, rows, scope, has_window_columns)]
     taken = {item.alias for item in expanded} | {name for each in rows.inputs for name in each.column_types}
     generated = (name for number in count() if (name := f"KSQL_COL_{number}") not in taken)
+    field_names = _FieldNames(rows)
     columns = []
     for item in expanded:
         value = compile_expression(item.expression, scope)
@@ -39,7 +41,7 @@ def output_columns(
             raise refusal(
                 item.expression, "The type of this NULL is unknown.", "Give the NULL a type: CAST(NULL AS type)."
             )
-        name = item.alias or _natural_name(item.expression, rows) or next(generated)
+        name = item.alias or _natural_name(item.expression, rows, field_names) or next(generated)
         columns.append(OutputColumn(name, value, position_of(item.expression)))
     return columns
 
@@ -86,11 +88,33 @@ def _moved_star(star: exp.Expression, rows: RowScope) -> Iterator[SelectItem]:
         yield SelectItem(_column(None, rows.join_key_name, star), rows.join_key_name)
 
 
-def _natural_name(node: exp.Expression, rows: RowScope) -> str | None:
+class _FieldNames:
+    """Names each unnamed `struct->field`: the field's name without its number, then NAME_1, NAME_2 and so on.
+
+    The numbers that the inputs' columns have are skipped."""
+
+    def __init__(self, rows: RowScope) -> None:
+        self._rules = rows.rules
+        self._taken = {_numbered(name) for each in rows.inputs for name in each.column_types}
+
+    def next(self, field: str) -> str:
+        stem = _numbered(field)[0]
+        number = next(number for number in count() if (stem, number) not in self._taken)
+        self._taken.add((stem, number))
+        name = f"{stem}_{number}" if number else stem
+        return field if name == field or self._rules.keeps(FormerRule.FIELD_NAMES) else name
+
+
+def _numbered(name: str) -> tuple[str, int]:
+    match = re.fullmatch(r"(.+)_([0-9]{1,9})", name)
+    return (name, 0) if match is None else (match[1], int(match[2]))
+
+
+def _natural_name(node: exp.Expression, rows: RowScope, field_names: _FieldNames) -> str | None:
     """A column keeps its name. If several inputs of a join have that name, the input's alias comes first."""
     inner = node.unnest()
     if isinstance(inner, exp.Dot):
-        return str(inner.expression.name)
+        return field_names.next(inner.expression.name)
     if not isinstance(inner, exp.Column):
         return None
     is_shared = sum(inner.name in each.column_types for each in rows.inputs) > 1

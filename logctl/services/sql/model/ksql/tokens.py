@@ -27,6 +27,7 @@ RESERVED_WORDS: Final = frozenset(
     {"SELECT", "FROM", "WHERE", "GROUP", "HAVING", "EMIT", "AS", "ON", "JOIN", "WITH", "WITHIN", "LIMIT", "DISTINCT"}
     | {"CASE", "WHEN", "THEN", "ELSE", "END", "NULL", "TRUE", "FALSE"}
 )
+_DIGIT_NAME: Final = re.compile(r"[0-9]+[A-DF-Z]\w*", re.IGNORECASE)
 _OPERATORS: Final = ("<=", ">=", "<>", "!=", "||", "->", ":=", "=>", "::", "==")
 _OPERATOR_WORDS: Final = ("AND", "OR", "NOT", "IS", "IN", "BETWEEN", "LIKE", "ESCAPE")
 
@@ -149,13 +150,22 @@ class TokenCursor(Parser):
     @property
     def is_at_name(self) -> bool:
         kind = self._curr.token_type
-        return kind == TokenType.IDENTIFIER or (kind == TokenType.VAR and self.word() not in RESERVED_WORDS)
+        is_word = kind == TokenType.VAR and self.word() not in RESERVED_WORDS
+        return kind == TokenType.IDENTIFIER or is_word or self._digit_name() is not None
+
+    def _digit_name(self) -> str | None:
+        """Return the next name if it starts with digits, such as 2ND. The tokenizer splits it after the digits."""
+        match = _DIGIT_NAME.match(self.sql, self._curr.start) if self._curr.token_type == TokenType.NUMBER else None
+        return match and match[0].upper()
 
     def expect_name(self, expected: str) -> str:
         if not self.is_at_name:
             is_reserved = self.word() in RESERVED_WORDS or self.word() in _OPERATOR_WORDS
             hint = f"To use this reserved word as a name, write `{self.word()}` in backticks."
             self.fail_expecting(expected, hint if is_reserved else "")
+        if name := self._digit_name():
+            self._advance(2)
+            return name
         name = self.word() or self._curr.text
         if not name or not name.isprintable():
             self.fail("A name in a SQL statement cannot be empty or contain control characters.")

@@ -26,13 +26,20 @@ _TEXTS: Final = {
     "TIME": "regexp_replace(left(CAST({0} AS VARCHAR), 8), ':00$', '')",
     "BLOB": "to_base64({0})",
 }
+_NESTED_TEXTS: Final = {
+    "TIMESTAMP": "regexp_replace(strftime({0}, '%Y-%m-%d %H:%M:%S.%g'), '00?$', '')",
+    "TIME": "left(CAST({0} AS VARCHAR), 8)",
+}
 
 
 def value_text(sql: str, type_: str, rules: QueryRules) -> str:
     """Return the value as CAST to STRING gives it."""
 
-    def item(value: str, item_type: str) -> str:
-        return f"coalesce({value_text(value, item_type, rules)}, 'null')"
+    def inner(value: str, part: str) -> str:
+        return _NESTED_TEXTS[part].format(value) if part in _NESTED_TEXTS else value_text(value, part, rules)
+
+    def item(value: str, part: str) -> str:
+        return f"coalesce({inner(value, part)}, 'null')"
 
     match family(type_):
         case "ARRAY":
@@ -44,7 +51,7 @@ def value_text(sql: str, type_: str, rules: QueryRules) -> str:
 
             def struct(value: str) -> str:
                 fields = (
-                    f"{quote_text(name + '=')} || {value_text(_field(value, name), part, rules)}"
+                    f"{quote_text(name + '=')} || {inner(_field(value, name), part)}"
                     for name, part in struct_fields(type_).items()
                 )
                 return (
