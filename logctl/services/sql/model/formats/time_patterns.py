@@ -111,6 +111,8 @@ _PARTS: Final[dict[str, _Part]] = {
     "[": _Part("''"),
     "]": _Part("''"),
 }
+_CODES: Final = {"yyyy": "%Y", "MM": "%m", "dd": "%d", "HH": "%H", "mm": "%M", "ss": "%S", "SSS": "%g"}
+"""The most common parts, which DuckDB's own functions print and parse ten times as fast."""
 _TIME_FIELDS: Final = ("hour", "clock_hour", "half_day_hour", "half_day", "minute", "second", "fraction")
 _FIELDS: Final = tuple(dict.fromkeys(part.field for part in _PARTS.values() if part.field))
 _TOKEN: Final = "(?s)'(?:[^']|'')+'|''|" + "|".join(f"{letter}+" for letter in ascii_letters) + "|."
@@ -159,6 +161,14 @@ def _unquoted(token: str) -> str:
     return re.sub(r"(?s)^'(.+)'$", r"\1", token).replace("''", "'")
 
 
+def _native_format(text: str) -> str | None:
+    """Return the pattern as a quoted format of `strftime`, or None if the pattern has a rarer part."""
+    tokens = re.findall(_TOKEN, text)
+    if not tokens or any(token in _PARTS and token not in _CODES for token in tokens):
+        return None
+    return quote_text("".join(_CODES.get(token) or _unquoted(token).replace("%", "%%") for token in tokens))
+
+
 def _translated(pattern: str, parts: Mapping[str, str], plain: str) -> str:
     """Return the text that DuckDB makes of a pattern in each row. `plain`: the result for the plain text `_p`."""
     plain = unless(f"regexp_full_match(_p, {quote_text(_RESERVED)})", plain, "the pattern has an unsupported part")
@@ -182,6 +192,8 @@ def printed_time(utc: str, pattern: TimePattern, zone: TimeZone, kind: TimeKind,
             joined = _translated(pattern.sql, parts, _UNQUOTED)
         else:
             texts = [parts.get(token) or quote_text(_unquoted(token)) for token in _tokens(pattern.text, parts)]
+            if native := _native_format(pattern.text):
+                return f"strftime({local}, {native})"
             joined = f"concat('', {', '.join(texts) or 'NULL'})"
         return f"CASE WHEN {local} IS NOT NULL THEN {joined} END"
 
@@ -227,8 +239,21 @@ def parsed_time(text: str, pattern: TimePattern, zone: TimeZone = 0, kind: TimeK
     def time(match: str) -> str:
         return _assembled({field: f"nullif({match}.f{n}, '')" for n, field in enumerate(fields)}, zone, kind)
 
-    match = f"regexp_extract({text}, {quote_text(f'(?i)^({regex}){end}')}, [{names}])"
-    return once(match, lambda name: f"CASE WHEN {name} IS NOT NULL THEN {time(name)} END")
+    def parsed(value: str) -> str:
+        match = f"regexp_extract({value}, {quote_text(f'(?i)^({regex}){end}')}, [{names}])"
+        return once(match, lambda name: f"CASE WHEN {name} IS NOT NULL THEN {time(name)} END")
+
+    native, parts = _native_format(pattern.text), [token for token in tokens if token in _CODES]
+    if native is None or kind == "TIME" or len(set(parts)) < len(parts) or not {"yyyy", "MM", "dd"} <= set(parts):
+        return parsed(text)
+    # DuckDB accepts more texts than Java, so its result counts only if that result prints as the same text.
+    template = "CASE WHEN strftime({0}, {1}) = {2} THEN {0} END"
+
+    def quickly(value: str) -> str:
+        local = filled(template, f"try_strptime({value}, {native})", native, value)
+        return f"coalesce({_utc_time(local, zone)}, {parsed(value)})"
+
+    return once(text, quickly)
 
 
 def _parsed_by_rows(

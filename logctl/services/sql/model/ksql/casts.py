@@ -46,7 +46,11 @@ _SPECIAL_CASTS: Final = {
     ("TIMESTAMP", "TIME"): ("CAST({0} AS TIME)",),
     ("DATE", "TIMESTAMP"): ("CAST({0} AS TIMESTAMP)",),
     # A cast straight to TIMESTAMP would ignore an offset such as +02:00.
-    ("VARCHAR", "TIMESTAMP"): ("trim({0})", _WHOLE_DATE, _WHOLE_TIME, "epoch_ms(epoch_ms(CAST({0} AS TIMESTAMPTZ)))"),
+    ("VARCHAR", "TIMESTAMP"): (
+        "trim({0})",
+        _WHOLE_DATE,
+        f"epoch_ms(epoch_ms(coalesce(TRY_CAST({{0}} AS TIMESTAMPTZ), CAST({_WHOLE_TIME} AS TIMESTAMPTZ))))",
+    ),
     ("VARCHAR", "DATE"): ("trim({0})", _WHOLE_DATE, "CAST({0} AS DATE)"),
     ("VARCHAR", "TIME"): ("CAST({0} AS TIME)",),
     ("VARCHAR", "BOOLEAN"): (TRIMMED, "(lower({0}) IN ('t', 'tr', 'tru', 'true', 'y', 'ye', 'yes'))"),

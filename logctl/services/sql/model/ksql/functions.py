@@ -37,6 +37,10 @@ _HAVERSINE: Final = unless(
     "a coordinate is out of range",
 )
 _HALF_UP: Final = "floor({0}) + CAST({0} - floor({0}) >= 0.5 AS INTEGER)"  # towards the greater number, as in Java
+_PLAIN_ROUNDING: Final = (  # far from a half, DuckDB's faster function gives the same result
+    "WHEN {1} BETWEEN 0 AND 6 AND abs({0}) < 1e7 AND abs(abs({0}) * pow(10, {1}) % 1 - 0.5) > 0.01"
+    " THEN round({0}, {1}) + 0e0"
+)
 _SHIFTED: Final = (  # times a power of ten, without an error of rounding
     "CAST(split_part(CAST({0} AS VARCHAR), 'e', 1) || 'e' ||"
     " (coalesce(TRY_CAST(split_part(CAST({0} AS VARCHAR), 'e', 2) AS BIGINT), 0) + {1}) AS DOUBLE)"
@@ -114,7 +118,8 @@ def _rounded(value: SqlExpression, places: SqlExpression | None = None, *, trunc
 
         def double(number: str, count: str) -> str:
             result = filled(_SHIFTED, filled(to_whole, filled(_SHIFTED, number, count)), f"-{count}")
-            return f"CASE WHEN log(abs({number})) + {count} > 16 THEN {number} ELSE {result} END"
+            plain = "" if truncates else _PLAIN_ROUNDING.format(number, count)
+            return f"CASE {plain} WHEN log(abs({number})) + {count} > 16 THEN {number} ELSE {result} END"
 
         return once(value.sql, lambda number: once(f"({count})", lambda name: double(number, name)))
     scale = decimal_digits(value.type)[1]

@@ -29,10 +29,12 @@ _FIRST_VALUE: Final = (
     " ELSE [_s[1] + CASE WHEN _t IN ('[', '{{') THEN 1 WHEN _t IN (']', '}}') THEN -1 ELSE 0 END, _s[2] + length(_t)]"
     " END, CAST([0, 0] AS BIGINT[]))[2])"
 )
-_IS_STANDARD: Final = (  # DuckDB also accepts NaN and a comma after the last item
-    f"json_valid({{0}}) AND NOT regexp_matches(regexp_replace({{0}}, '{_STRING}', '0', 'g'),"
-    f" '(?i),\\s*[\\]}}}}]|nan|inf')"
+_EXTENSION: Final = r"'(?i),\s*[\]}}]|nan|inf'"  # DuckDB also accepts NaN and a comma after the last item
+_IS_STANDARD: Final = (
+    f"CASE WHEN regexp_matches({{0}}, {_EXTENSION}) THEN json_valid({{0}})"
+    f" AND NOT regexp_matches(regexp_replace({{0}}, '{_STRING}', '0', 'g'), {_EXTENSION}) ELSE json_valid({{0}}) END"
 )
+_LOSES_DIGITS: Final = r"regexp_matches({0}, '\.\d+0\b|\.0000|\d[eE][+-]?\d+\s*($|[,\]}}])|[\d.]{{17}}')"
 
 
 def _valid(text: str) -> str:
@@ -47,8 +49,9 @@ def _valid(text: str) -> str:
 
 def _protected(document: str) -> str:
     fraction = r"-?\d+(?:\.\d+(?:[eE][+-]?\d+)?|[eE][+-]?\d+)"
-    marked = f"regexp_replace({document}, '({_STRING})|({fraction})', '\\1\x01\\2\x02', 'g')"
-    return f"replace(replace(replace({marked}, '\x01\x02', ''), '\x01', '\"{_MARK}'), '\x02', '\"')"
+    marked = f"regexp_replace({{0}}, '({_STRING})|({fraction})', '\\1\x01\\2\x02', 'g')"
+    quoted = f"replace(replace(replace({marked}, '\x01\x02', ''), '\x01', '\"{_MARK}'), '\x02', '\"')"
+    return filled(f"CASE WHEN {_LOSES_DIGITS} THEN {quoted} ELSE {{0}} END", document)
 
 
 def _restored(json: str) -> str:
@@ -91,7 +94,8 @@ def _extract_field(rules: QueryRules, text: SqlExpression, path: SqlExpression) 
     def field(value: str, pointer: str) -> str:
         exact = _restored(f"json_extract({_protected(_valid(value))}, {pointer})")
         plain = f"CAST(json_extract(TRY_CAST({value} AS JSON), {pointer}) AS VARCHAR)"
-        needs_rewriting = """coalesce(regexp_matches({0}, '^([^"].*)?[0-9][.e]'), NOT json_valid({1}))"""
+        has_fraction = f"""regexp_matches({{0}}, '^([^"].*)?[0-9][.e]') AND {_LOSES_DIGITS.replace("{0}", "{1}")}"""
+        needs_rewriting = f"CASE WHEN {{0}} IS NULL THEN NOT json_valid({{1}}) ELSE {has_fraction} END"
         return filled(f"CASE WHEN {needs_rewriting} THEN {{2}} ELSE {{0}} END", plain, value, exact)
 
     json = once(text.sql, lambda value: once(_pointer(path), lambda pointer: field(value, pointer)))
