@@ -149,6 +149,30 @@ def test_distinct_values_leave_the_state_with_their_window(start):
     assert query.pipeline.state_rows() == 2
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_sessions_merge_their_values_and_leave_none_behind(start, seed):
+    rng = random.Random(seed)
+    window = "s WINDOW SESSION (1 SECOND, GRACE PERIOD 1 MINUTE)"
+    query = start("COUNT_DISTINCT(n), COUNT_DISTINCT(n % 3), COLLECT_LIST(n), TOPK(n, 2), HISTOGRAM(g)", window)
+    times_ms = rng.sample(range(0, 20_000, 1000), 20)
+    events = [row(g=group, time_ms=time_ms, n=rng.randrange(12)) for time_ms in times_ms for group in "ab"]
+    for first in range(0, 40, 10):
+        changes = query.rows(*events[first : first + 10])
+    sessions = [change for change in changes if change[1] is not None]
+    assert len(sessions) == 2
+    for group, *aggregated in sessions:
+        values = [event.value["n"] for event in events if event.value["g"] == group]
+        assert aggregated == [
+            len(set(values)),
+            len({n % 3 for n in values}),
+            values,
+            sorted(values)[:-3:-1],
+            {group: 20},
+        ]
+    query.rows(row(time_ms=500_000))
+    assert query.pipeline.state_rows() == 1
+
+
 # ---- tables -------------------------------------------------------------------------------------------------------
 
 

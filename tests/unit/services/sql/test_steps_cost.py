@@ -93,17 +93,20 @@ def test_small_step_moves_few_of_the_open_sessions_of_a_group(tmp_path):
 
 
 @pytest.mark.slow
-def test_small_step_reads_few_of_the_distinct_values_of_a_group(tmp_path):
-    def orders(amounts):
-        return [OracleEvent("orders", 0, 0, "k", {"item": "a", "amount": amount}) for amount in amounts]
+@pytest.mark.parametrize("window", ["", "WINDOW SESSION (1 SECOND)"])
+def test_small_step_reads_few_of_the_distinct_values_of_a_group(window, tmp_path):
+    """With sessions, the last step merges the large session with a small session."""
+
+    def orders(amounts, time_ms=0):
+        return [OracleEvent("orders", 0, time_ms, "k", {"item": "a", "amount": amount}) for amount in amounts]
 
     bounded = "TOPK(amount, 2), TOPKDISTINCT(amount, 2), LATEST_BY_OFFSET(amount, 2), ATTR(amount), STDDEV_SAMP(amount)"
-    select = f"SELECT item, COUNT_DISTINCT(amount), {bounded} FROM orders GROUP BY item EMIT CHANGES"
+    select = f"SELECT item, COUNT_DISTINCT(amount), {bounded} FROM orders {window} GROUP BY item EMIT CHANGES"
     query = profiled_query(select, tmp_path)
-    query.step(orders(range(KEYS)))
+    query.step(orders(range(KEYS)) + orders([3, -1], 2000))
 
     query.database.scanned_rows = 0
-    assert query.rows(*orders([7, KEYS, KEYS]))[0][:2] == ("a", KEYS + 1)
+    assert query.rows(*orders([7, KEYS, KEYS], 1000))[-1][:2] == ("a", KEYS + 2)
     assert query.database.scanned_rows < 100
     assert len(str(query.database.execute("FROM state_groups").fetchall())) < 1000
 

@@ -71,7 +71,7 @@ class _Argument(NamedTuple):
 def accumulator(call: AggregateCall, value: str, order_type: str, *, retracts: bool) -> Accumulator:
     """`value` names the column of the argument, and starts the names of the state's columns. Rows also have `_sign`,
     and `_order` if the call `is_ordered`. `_sign` is -1 for a row that is retracted, and 0 for a row that only names
-    its group and whose arguments are null."""
+    its group and whose arguments are null. COUNT_DISTINCT has its accumulators in `distinct_values`."""
     if call.argument is None:
         return Accumulator([], "_rows")
     keeps_nulls = call.keeps_nulls or call.function in ("COLLECT_LIST", "COLLECT_SET", "HISTOGRAM", "ATTR")
@@ -233,11 +233,6 @@ def _first_of_each_value(entries: str) -> str:
     return _let("_s", entries, f"list_filter(_s, lambda _e, _i: {_starts_run('v')})")
 
 
-def _distinct_values(value: _Argument, limit: int | None = None) -> StateColumn:
-    merge = f"{_first_of_each_value(f'list_sort({_ENTRIES})')}[:{limit or ''}]"
-    return _entries(value, {"v": (value.type, value.name)}, merge)
-
-
 def _counted(value: _Argument, fields: dict[str, tuple[str, str]]) -> StateColumn:
     """Return the distinct entries in their order, each with the number `n` of its rows."""
     starts = f"list_filter(range(1, len(_s) + 1), lambda _i: {_starts_run(*fields)})"
@@ -263,12 +258,6 @@ def _collect_set(call: AggregateCall, value: _Argument) -> Accumulator:
     return _ordered_values(value, f"list_sort({firsts})")
 
 
-def _count_distinct(call: AggregateCall, value: _Argument) -> Accumulator:
-    """For groups that merge. Other groups keep their values in `DistinctValues`."""
-    column = _distinct_values(value)
-    return Accumulator([column], f"len({column.name})")
-
-
 def _top(call: AggregateCall, value: _Argument) -> Accumulator:
     """Of equal values, the earlier row comes first."""
     field = ".sort_col" if is_nested(value.type) else ""
@@ -290,13 +279,13 @@ def _histogram(call: AggregateCall, value: _Argument) -> Accumulator:
 
 def _attribute(call: AggregateCall, value: _Argument) -> Accumulator:
     """The value that all rows share, or null. Over a stream, a second value decides that for good."""
-    column = _counted(value, {"v": (value.type, value.name)}) if value.retracts else _distinct_values(value, limit=2)
+    fields, two_values = {"v": (value.type, value.name)}, _first_of_each_value(f"list_sort({_ENTRIES})") + "[:2]"
+    column = _counted(value, fields) if value.retracts else _entries(value, fields, two_values)
     return Accumulator([column], f"CASE WHEN len({column.name}) = 1 THEN {column.name}[1].v END")
 
 
 _ACCUMULATORS: Final[dict[AggregateFunction, Callable[[AggregateCall, _Argument], Accumulator]]] = {
     "COUNT": _count,
-    "COUNT_DISTINCT": _count_distinct,
     "SUM": _total,
     "SUM_LIST": _total,
     "AVG": _total,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.services.sql.model.continuous.accumulators import StateColumn, accumulator
+from logctl.services.sql.model.continuous.accumulators import Accumulator, StateColumn, accumulator
 from logctl.services.sql.model.continuous.distinct_values import DistinctValues
 from logctl.services.sql.model.continuous.inputs import QueryInput
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
@@ -36,11 +36,11 @@ class GroupAggregation:
         if plan.window is not None:
             keys[self._add_window(plan.window)] = "BIGINT"
         self._keys = list(keys)
+        self.states: list[KeyedState] = []
         self._distinct: list[DistinctValues] = []
-        closing = next((column.of_row for column in self._columns if column.name == "_expires_ms"), None)
-        self._add_aggregates(None if plan.window and plan.window.is_session else keys, closing, order_type)
+        self._add_aggregates(keys, order_type)
         self._state = KeyedState(tables, "state_groups", keys, {column.name: column.type for column in self._columns})
-        self.states = [self._state, *(values.state for values in self._distinct)]
+        self.states.append(self._state)
         self._source_rows: KeyedState | None = None
         if is_over_table:
             types = {name: value.type for name, value in self._values.items()}
@@ -49,18 +49,24 @@ class GroupAggregation:
             self._source_rows = KeyedState(tables, "state_source_rows", {"_key": source.key_type}, types)
             self.states.append(self._source_rows)
 
-    def _add_aggregates(self, keys: dict[str, str] | None, closing: str | None, order_type: str) -> None:
-        """`keys` and `closing`: as for `DistinctValues`. `keys` is None if groups can merge."""
+    def _add_aggregates(self, keys: dict[str, str], order_type: str) -> None:
         for number, call in enumerate(self._plan.aggregates):
             name = f"x{number}"
-            columns, result = accumulator(call, name, order_type, retracts=self._plan.source.kind == "TABLE")
             if call.argument is not None:
                 self._values[name] = call.argument
-                if call.function == "COUNT_DISTINCT" and keys is not None:
-                    self._distinct.append(DistinctValues(self._tables, name, call.argument.type, keys, closing))
-                    columns, result = self._distinct[-1].accumulator
+            if call.function == "COUNT_DISTINCT":
+                columns, result = self._add_distinct_values(name, keys)
+            else:
+                columns, result = accumulator(call, name, order_type, retracts=self._plan.source.kind == "TABLE")
             self._columns += columns
             self._results[f"a{number}"] = SqlExpression(result, call.type)
+
+    def _add_distinct_values(self, name: str, keys: dict[str, str]) -> Accumulator:
+        closing = next((column.of_row for column in self._columns if column.name == "_expires_ms"), None)
+        values = DistinctValues(self._tables, name, self._values[name].type, keys, closing)
+        self._distinct.append(values)
+        self.states.append(values.state)
+        return values.accumulator
 
     def _add_window(self, window: TimeWindow) -> str:
         """Add the state columns of windows, and return the name of the key column that follows the grouping values."""

@@ -14,8 +14,9 @@ from collections.abc import Iterable, Iterator
 from math import isqrt
 from typing import Final
 
-from logctl.services.sql.model.continuous.accumulators import StateColumn
+from logctl.services.sql.model.continuous.accumulators import Accumulator, StateColumn
 from logctl.services.sql.model.continuous.aggregation import GroupAggregation
+from logctl.services.sql.model.continuous.distinct_values import SessionValues
 from logctl.services.sql.model.continuous.plan import TimeWindow
 
 _LONG_SESSIONS: Final = -1
@@ -38,7 +39,15 @@ class SessionAggregation(GroupAggregation):
             StateColumn("_reach_ms", "BIGINT", "_reach_ms", "min({0})"),
             StateColumn("_expires_ms", "BIGINT", f"_time_ms + {open_ms + 1}", "max({0})"),
         ]
+        self._value_sets: list[SessionValues] = []
         return "_bucket"
+
+    def _add_distinct_values(self, name: str, keys: dict[str, str]) -> Accumulator:
+        groups = {group: keys[group] for group in self._groups}
+        values = SessionValues(self._tables, name, self._values[name].type, groups)
+        self._value_sets.append(values)
+        self.states += values.states
+        return values.accumulator
 
     def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
         if rows is not None:
@@ -50,6 +59,16 @@ class SessionAggregation(GroupAggregation):
         interval_ms = 1 if self._plan.emit_final else self._gap_ms
         if watermark_ms // interval_ms > previous_watermark_ms // interval_ms:
             self._close_windows(watermark_ms // interval_ms * interval_ms)
+
+    def _close_windows(self, watermark_ms: int) -> None:
+        if not self._value_sets:
+            super()._close_windows(watermark_ms)
+        elif self._state.take_expired(watermark_ms, "step_closed"):
+            for values in self._value_sets:
+                values.remove("step_closed")
+            if self._plan.emit_final:
+                self._evaluate_groups("step_closed")
+                self._emit()
 
     @property
     def _arrivals(self) -> str:
@@ -113,6 +132,8 @@ class SessionAggregation(GroupAggregation):
         )
         if not has_sessions:
             return
+        for values in self._value_sets:
+            values.merge("step_sessions", f"({replaced})", f"{self._arrivals} JOIN {members} USING (_item)")
         if self._plan.emit_final:
             self._store("step_sessions")
             return
