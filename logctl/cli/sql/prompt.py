@@ -28,6 +28,7 @@ _HELP: Final = """\
 SHOW TOPICS;  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;
 DESCRIBE orders;                                      -- the columns of a topic, stream or table
 SELECT customer, sum(amount) FROM orders GROUP BY 1;  -- a one-time query, in DuckDB's SQL
+PRINT orders FROM BEGINNING LIMIT 5;                  -- a topic's records as text
 SELECT * FROM latest(customers);                      -- the last value of each key
 CREATE STREAM sales (customer VARCHAR, amount INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
 SELECT * FROM sales EMIT CHANGES;                     -- new records, until Ctrl-C

@@ -98,7 +98,8 @@ def run_sql(
     """Query topics with SQL, and define streams, tables and continuous queries.
 
     A SELECT without EMIT is a one-time query in DuckDB's SQL: it reads the committed records of the topics in FROM,
-    and needs no CREATE STREAM. Other statements have KSQL's syntax; `logctl sql run` runs the continuous queries.
+    and needs no CREATE STREAM. If it reads a stream or table, its expressions are KSQL's. Other statements have KSQL's
+    syntax; `logctl sql run` runs the continuous queries.
     Without a statement or file, statements are read from stdin, or from a prompt at a terminal. A script stops at its
     first failure. Changes need your confirmation, and are recorded for `logctl audit`.
 
@@ -106,6 +107,7 @@ def run_sql(
     Examples (the last example opens the prompt):
       logctl sql "SELECT customer, sum(amount) FROM orders GROUP BY 1"
       logctl sql "SELECT * FROM latest(customers)" --parquet customers.parquet
+      logctl sql "PRINT orders FROM BEGINNING INTERVAL 100 LIMIT 5"
       logctl sql -f views.sql
       logctl sql
     """

@@ -18,6 +18,7 @@ class DuckDbFault(Enum):
         r"(?s:Macro \"?(?P<hidden>\w+)\"?\(\) does not support.*no_such_column)",
     )
     UNKNOWN_FUNCTION = Exception, r"Function with name (?P<name>\w+) does not exist"
+    NO_OVERLOAD = duckdb.BinderException, r"""name and argument types '"?(?P<name>[^("]+)"""
     MISPLACED_OPERAND = duckdb.BinderException, r"(?i)\btry\b|lambda|UNNEST not supported"
     OUT_OF_MEMORY = Exception, "Out of Memory Error"
     OUT_OF_MEMORY_IN_COMMIT = duckdb.TransactionException, "failed to pin block"

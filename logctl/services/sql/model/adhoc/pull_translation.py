@@ -67,15 +67,18 @@ class _Place(NamedTuple):
 
 @dataclass
 class _Formula:
-    """`operands`: by their qualifier and name in `text`. `result`: None until the types are known. `is_wrapped`: the
-    operands are computed before the formula, because DuckDB allows no aggregate or subquery in a lambda or in `try`."""
+    """`operands`: by their qualifier and name in KSQL. `result`: None until the types are known. `is_wrapped`: the
+    operands are computed first, because DuckDB allows no aggregate or subquery in a lambda or in `try`."""
 
     node: SyntaxNode
     place: _Place
-    text: str = ""
     operands: dict[tuple[str, str], SyntaxNode] = field(default_factory=dict)
     result: SqlExpression | None = None
     is_wrapped: bool = False
+
+
+class _ForeignType(UsageError):
+    """An operand has a type that only DuckDB has."""
 
 
 class _OperandScope:
@@ -94,7 +97,7 @@ class _OperandScope:
         if type_ in _WIDER_TYPES:
             sql, type_ = f"CAST({sql} AS {_WIDER_TYPES[type_]})", _WIDER_TYPES[type_]
         if not _KSQL_FAMILIES.issuperset(map(types.family, types.inner_types(type_))):
-            raise refusal(node, f"KSQL has no type {type_}.")
+            raise _ForeignType(refusal(node, f"KSQL has no type {type_}.").message)
         return SqlExpression(sql, type_, exp.Column(this=identifier(node.name.upper())))
 
 
@@ -111,7 +114,8 @@ class PullTranslation:
         self._text = text
         self._tree = parsed(database, text)
         self._formulas: dict[int, _Formula] = {}
-        self._refusals: dict[int, UsageError] = {}
+        self._refusals: dict[int, tuple[str, UsageError]] = {}
+        """By node: the name of the operation, and why KSQL refuses it."""
         self._types: dict[tuple[tuple[int, str], str], str] = {}
         self._templates: dict[str, SyntaxNode] = {}
         self._is_lenient = self._is_changed = False
@@ -154,13 +158,10 @@ class PullTranslation:
 
     def _raise_refusal(self, error: duckdb.Error) -> None:
         """If DuckDB does not take an operation either, KSQL's reason is the better one."""
-        is_unknown_name = DuckDbFault.UNKNOWN_COLUMN.found_in(error)
-        if self._refusals and not is_unknown_name and isinstance(error, duckdb.ProgrammingError):
-            unknown = DuckDbFault.UNKNOWN_FUNCTION.found_in(error)
-            if unknown is None or unknown["name"].upper() in (*FUNCTIONS, KSQL_CALL):
-                last = [*self._refusals.values()][-1]
-                remark = "" if unknown else f" DuckDB refuses the query too: {str(error).splitlines()[0]}"
-                raise UsageError(_reason(last), f"{last.hint}{remark}".strip()) from None
+        unknown = DuckDbFault.UNKNOWN_FUNCTION.found_in(error) or DuckDbFault.NO_OVERLOAD.found_in(error)
+        for operator, reason in reversed(self._refusals.values()):
+            if unknown and unknown["name"].lower() == operator.lower():
+                raise UsageError(_reason(reason), reason.hint) from None
 
     # -- the tree for DuckDB -------------------------------------------------------------------------------------------
 
@@ -174,6 +175,8 @@ class PullTranslation:
             return self._select(node, place)
         if node.get("type") == "TABLE_FUNCTION" and operator_of(node["function"]) != "unnest":
             return node  # `header = true` names a parameter there
+        if node.get("type") == "SET_OPERATION_NODE":  # its ORDER BY only names columns
+            return {key: child if key == "modifiers" else self._rendered(child, place) for key, child in node.items()}
         if "class" in node:
             return self._expression(node, place)
         return {
@@ -224,11 +227,13 @@ class PullTranslation:
             return node | {"function_name": "unnest", "qualified_name": {"path": ["unnest"]}}
         if name in AGGREGATE_FORMS and name not in _COMMON_AGGREGATES:
             self.notices[f"{name} is DuckDB's aggregate here, which differs from that of a continuous query"] = None
-        if node["class"] == "CAST" and _INTEGER_TYPE.fullmatch(
-            target := node["type_expr"].get("type_name", "").upper()
-        ):
-            self.notices[f"CAST to {target} has DuckDB's meaning here: it rounds a fraction"] = None
+        if node["class"] == "CAST" and ksql_text(node, lambda operand: "") is None:
+            self._note_rounding(node)
         return node
+
+    def _note_rounding(self, cast: SyntaxNode) -> None:
+        if _INTEGER_TYPE.fullmatch(target := cast["type_expr"].get("type_name", "").upper()):
+            self.notices[f"CAST to {target} has DuckDB's meaning here: it rounds a fraction"] = None
 
     def _filled(self, formula: _Formula) -> SyntaxNode:
         operands = [self._expression(operand, formula.place) for operand in formula.operands.values()]
@@ -264,8 +269,10 @@ class PullTranslation:
     def _formula(self, node: SyntaxNode, place: _Place) -> _Formula | None:
         """Return the formula whose root is the node, compiled if the types are known. None if the node is DuckDB's."""
         while self._is_ksql(node):
-            formula = self._formulas.setdefault(id(node), _Formula(node, place))
-            place, formula.text = formula.place, formula.text or self._written(node, formula)
+            if (formula := self._formulas.get(id(node))) is None:
+                formula = self._formulas[id(node)] = _Formula(node, place)
+                self._written(node, formula)
+            place = formula.place
             keys = [_type_key(operand, place) for operand in formula.operands.values()]
             if formula.result is not None or not all(key in self._types for key in keys):
                 return formula
@@ -298,6 +305,8 @@ class PullTranslation:
         yield node
 
     def _written(self, node: SyntaxNode, formula: _Formula) -> str:
+        """Return the node as KSQL, and add its operands to the formula."""
+
         def operand_text(operand: SyntaxNode) -> str:
             if self._is_part(operand, formula.place):
                 return self._written(operand, formula)
@@ -324,8 +333,11 @@ class PullTranslation:
                 root, error = node, inner_error
                 break
         self._formulas.pop(id(formula_root), None)
-        self._refusals[id(root)] = error
-        if (name := _clashing_name(root)) not in ("", "CAST"):
+        self._refusals[id(root)] = operator_of(root), error
+        name = _clashing_name(root)
+        if name == "CAST" and isinstance(error, _ForeignType):
+            self._note_rounding(root)
+        elif name not in ("", "CAST") and operands_of(root):
             self.notices[f"{name} has DuckDB's meaning here, because KSQL refuses it: {_reason(error)}"] = None
 
     # -- DuckDB's parser -----------------------------------------------------------------------------------------------

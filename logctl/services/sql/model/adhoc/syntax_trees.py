@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Final
 
 import duckdb
 
 from logctl.services.sql.model.database import quote_text
 
 SyntaxNode = dict[str, Any]
+
+_NOT_FINITE: Final = re.compile(r'"value":-?(?:NAN|INF)\b')
+"""DuckDB writes these constants of a plan as invalid JSON, and gives no text for a plan with some others."""
 
 
 def parsed(database: duckdb.DuckDBPyConnection, select: str) -> SyntaxNode:
@@ -25,7 +29,7 @@ def bound_plan(database: duckdb.DuckDBPyConnection, select: str) -> SyntaxNode:
 
 def _document(database: duckdb.DuckDBPyConnection, call: str) -> SyntaxNode:
     [(serialized,)] = database.execute(f"SELECT {call}").fetchall()
-    document: SyntaxNode = json.loads(serialized)
+    document: SyntaxNode = json.loads(_NOT_FINITE.sub('"value":null', serialized)) if serialized else {"error": True}
     return document
 
 
