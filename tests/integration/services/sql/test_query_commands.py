@@ -89,8 +89,8 @@ def test_a_stopped_query_is_restarted_under_a_new_id(operator) -> None:
 
 def test_an_unreadable_query_is_reported_and_can_be_terminated(operator) -> None:
     operator.apply(ORDERS)
-    operator.produce(DEFINITIONS_TOPIC, 'query:NEWER|{"version": 2}')
-    assert "has format version 2" in operator.run("query", "list", code=4).err
+    operator.produce(DEFINITIONS_TOPIC, 'query:NEWER|{"version": 99}')
+    assert "has format version 99" in operator.run("query", "list", code=4).err
     assert "The cluster's SQL definitions cannot be read" in operator.run("cluster", "health", code=1).out
     assert "query terminate NEWER" in operator.sql("DROP STREAM orders", "-y", code=1).err
     operator.run("query", "terminate", "NEWER", "-y")

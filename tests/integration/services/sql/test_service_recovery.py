@@ -180,7 +180,8 @@ POINTS_OF_FAILURE = [
 
 @pytest.mark.parametrize("goes_on", ["the same instance", "another instance"])
 def test_results_and_state_are_written_once_whatever_the_point_of_failure(case_of, monkeypatch, goes_on: str) -> None:
-    monkeypatch.setattr(changelog, "SPARE_BYTES", 1000)  # snapshots begin and end at the failures too
+    if goes_on == "another instance":  # with the same instance, a snapshot would hide an entry that was not sent again
+        monkeypatch.setattr(changelog, "SPARE_BYTES", 1000)
     case, instance = case_of(COUNT), "0"
     for number, (owner, name, error) in enumerate(POINTS_OF_FAILURE):
         with case.run(instance) as run, monkeypatch.context() as patch:
