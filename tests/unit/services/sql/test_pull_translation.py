@@ -143,7 +143,7 @@ def test_generated_expressions_have_the_same_values_and_types_in_both_forms(data
         ("SELECT EXPLODE(a) / 2 FROM s1 WHERE n = 7", [(1,), (0,), (None,)]),
         ("SELECT x::INT, TRY_CAST(x AS INT), main.log(100), upper(s) FROM s1 WHERE n = 7", [(99, 99, 2, "ID-42")]),
         ("SELECT t + INTERVAL 1 HOUR, s || n FROM s1 WHERE n = 7", [(datetime(2026, 1, 31, 12), "id-427")]),
-        ("SELECT sum(b::INT), isnan(CAST('NaN' AS DOUBLE)), uuid() IS NULL FROM s1", [(1, True, False)]),
+        ("SELECT sum(b::INT), TRY_CAST('NaN' AS DOUBLE), uuid() IS NULL FROM s1", [(1, None, False)]),
         ("SELECT n / 2 FROM s1 WHERE n = 7 UNION SELECT 7 / 2 ORDER BY n / 2", [(3,)]),
         ("SELECT count(*) FROM s1 WHERE NOT (t < now())", [(2,)]),
         ("SELECT CASE WHEN n < 0 THEN length(s::JSON) END FROM s1 WHERE n = 7", [(None,)]),

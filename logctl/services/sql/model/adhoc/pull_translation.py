@@ -175,8 +175,9 @@ class PullTranslation:
             return self._select(node, place)
         if node.get("type") == "TABLE_FUNCTION" and operator_of(node["function"]) != "unnest":
             return node  # `header = true` names a parameter there
-        if node.get("type") == "SET_OPERATION_NODE":  # its ORDER BY only names columns
-            return {key: child if key == "modifiers" else self._rendered(child, place) for key, child in node.items()}
+        if node.get("type") == "SET_OPERATION_NODE":
+            sides = {key: self._rendered(child, place) for key, child in node.items() if key != "modifiers"}
+            return sides | {"modifiers": [self._by_position(modifier, node) for modifier in node["modifiers"]]}
         if "class" in node:
             return self._expression(node, place)
         return {
@@ -196,6 +197,19 @@ class PullTranslation:
             if not written["alias"] and item != written and not _has_class(written, "STAR"):
                 item["alias"] = self._column_name(written)
         return rendered
+
+    def _by_position(self, modifier: SyntaxNode, union: SyntaxNode) -> SyntaxNode:
+        """Return the ORDER BY of a set operation with a position for each expression of the first SELECT."""
+        first, orders = union, []
+        while first["type"] == "SET_OPERATION_NODE":
+            first = first["left"] or first["children"][0]
+        for order in modifier.get("orders", ()):
+            numbers = [
+                n for n, item in enumerate(first.get("select_list", ()), 1) if _is_same(item, order["expression"])
+            ]
+            is_repeated = numbers and order["expression"]["class"] not in ("CONSTANT", "COLUMN_REF", "STAR")
+            orders.append(order | {"expression": self._template(str(numbers[0]))} if is_repeated else order)
+        return modifier | {"orders": orders} if orders else modifier
 
     def _expression(self, node: SyntaxNode, place: _Place) -> SyntaxNode:
         if (group := _group_of(node, place)) is not None and group is not node:
