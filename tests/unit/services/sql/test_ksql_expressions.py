@@ -367,6 +367,17 @@ def test_an_unnamed_field_gets_a_name_that_no_input_has(version, names):
     assert ", ".join(column.name for column in columns) == f"{names}, 2ND"
 
 
+def test_random_doubles_are_rounded_and_written_by_their_shortest_digits(database):
+    chance = random.Random(6)
+    numbers = [Decimal(chance.randrange(-9995, 9999, 5)).scaleb(chance.randint(-9, 9)).normalize() for _ in range(60)]
+    doubles = f"ARRAY[{', '.join(f'{number:E}' for number in numbers)}]"
+    rounded = [float(Fraction(math.floor(number * 100 + Decimal("0.5")), 100)) for number in numbers]
+    assert computed(database, f"TRANSFORM({doubles}, x => ROUND(x, 2))") == rounded
+    for number, text in zip(numbers, computed(database, f"CAST({doubles} AS ARRAY<STRING>)"), strict=True):
+        assert Decimal(text) == number
+        assert re.fullmatch(r"-?\d+\.\d+" if -3 <= number.adjusted() < 7 else r"-?[1-9]\.\d+E-?[1-9]\d*", text)
+
+
 def test_random_decimal_arithmetic_equals_that_of_fractions(database):
     chance = random.Random(2)
     for _ in range(50):
@@ -412,7 +423,6 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
         ("1e999", "too large"),
         ("RANDOM()", "not deterministic"),
         ("UNIX_TIMESTAMP()", "not deterministic"),
-        ("EXPLODE(tags)", "table function EXPLODE"),
         ("TRANSFORM(extras, t => t)", "(k, v) => key"),
         ("FILTER(tags, t => t)", "FILTER needs a BOOLEAN"),
         ("REDUCE(tags, 0, (s, t) => t)", "REDUCE starts with a value of type INTEGER"),

@@ -53,9 +53,9 @@ def evaluate(
 ) -> str:
     """A query over `rows` with the `carried` columns, a column for each expression, `_passes` and `_has_failed`.
 
-    An expression that fails for a row is null there, wholly or in its isolated part, and sets `_has_failed`. Rows that `condition` rejects are left
-    out, unless they have failed or `keeps_rejected` is set. Planning takes most of a small step's time, so the query
-    has no level that it does not need."""
+    An expression that fails for a row is null there, wholly or in its isolated part, and sets `_has_failed`. Rows that
+    `condition` rejects are left out, unless they have failed or `keeps_rejected` is set. Planning takes most of a small
+    step's time, so the query has no level that it does not need."""
     passes, has_failed, kept = "true", failed_before, ""
     if condition is not None:
         rows = f"(SELECT *, {_attempt(condition)} AS _condition FROM {rows})"
