@@ -92,16 +92,17 @@ class SessionAggregation(GroupAggregation):
         self._tables.fill(
             "step_members",
             f"""SELECT _item, _start_ms, _order, _item >= 0 AND _start_ms < _reach_ms AS _is_overdue,
-                count(*) FILTER (_is_first) OVER (ORDER BY {groups}, _reach_ms) AS _session
+                sum(_is_first::INTEGER) OVER (ORDER BY {groups}, _reach_ms) AS _session
             FROM (SELECT *, coalesce(max(_top_ms) OVER ({earlier}) < _reach_ms, true) AS _is_first FROM ({items}))""",
         )
         if self._tables.row("SELECT bool_or(_is_overdue) FROM step_members")[0]:
             self._drop_late_records()
 
     def _drop_late_records(self) -> None:
-        by_arrival = "PARTITION BY _session ORDER BY _order NULLS FIRST"
+        # A window function with FILTER takes DuckDB many times as long.
+        known = "min(if(_is_overdue, NULL, _start_ms)) OVER (PARTITION BY _session ORDER BY _order NULLS FIRST)"
         doubtful = self._tables.database.execute(
-            f"""SELECT _item, _session, _start_ms, min(_start_ms) FILTER (NOT _is_overdue) OVER ({by_arrival}) AS _known
+            f"""SELECT _item, _session, _start_ms, {known} AS _known
             FROM step_members QUALIFY _is_overdue AND coalesce(_start_ms < _known, true) ORDER BY _order"""
         ).fetchall()
         if late := list(_late_items(doubtful, self._gap_ms)):
