@@ -185,7 +185,8 @@ def _attempt(
 
         def statements() -> Iterator[str]:
             yield from (*definitions, *function_definitions(query))
-            select, notices = with_offsets(connection, pull.translated(connection, query) if pull else query)
+            select = pull.translated(connection, query) if pull else query
+            select, notices = with_offsets(connection, select, is_pull=pull is not None)
             yield from (f"CREATE TABLE {_RESULT} AS FROM (\n{select}\n)", "COMMIT")
             reads.notices |= dict.fromkeys([*notices, *(pull.notices if pull else ())])
 

@@ -27,10 +27,6 @@ _TOPIC_CHECK_S: Final = 2.0
 _JOB_NAME: Final = "logctl sql"
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
 _WHOLE_TABLE: Final = "Flink reads a table's topic from its beginning, so the query shows the existing rows first"
-_NOT_KSQL: Final = (
-    "on Flink, a SELECT without EMIT has DuckDB's expressions also for a stream: unlike in KSQL, / does not truncate, "
-    "and a comparison with null is null; add EMIT CHANGES, or leave out --engine flink, for KSQL's meaning"
-)
 _UNCOUNTED: Final = (
     "Flink does not count unreadable records: it skips invalid JSON, reads a value that does not fit the column's type "
     "as NULL, and cuts off the fraction in an integer column"
@@ -65,7 +61,6 @@ def adhoc_answer(
     columns, program = query.program(inputs, connection)
     run = _FlinkRun(session, program, {each.relation.topic for each in inputs.values()}, connection, options)
     notices = [_UNCOUNTED] if inputs and not options.strict else []
-    notices += [_NOT_KSQL] if any(each.relation.name for each in inputs.values()) else []
     return SqlAnswer(columns, run.batches(columns, None), notices, on_close=run.close)
 
 

@@ -234,7 +234,8 @@ EXPRESSIONS = """id, name, n, big, price, x, ok, tags, `at`, home, parts, `by`, 
     ARRAY_CONTAINS(tags, 'b'), ARRAY_MAX(tags), ARRAY[n, big], MAP('n' := n), STRUCT(a := n, b := name),
     EXTRACTJSONFIELD('{"a": {"b": [1, "x"]}}', '$.a.b[1]'), UNIX_TIMESTAMP(`at`), FROM_UNIXTIME(ROWTIME),
     TIMESTAMPTOSTRING(ROWTIME, 'yyyy-MM-dd HH:mm:ss.SSS'), FORMAT_TIMESTAMP(`at`, 'yyyy/MM/dd'),
-    NOT (n > 0), n NOT IN (1, 2), n + 1 > 0, ARRAY_CONTAINS(tags, NULL), REPLACE(name, '', '-'), CAST(x * 1e10 AS STRING),
+    NOT (n > 0), n NOT IN (1, 2), n + 1 > 0, ARRAY_CONTAINS(tags, NULL), REPLACE(name, '', '-'),
+    CAST(x * 1e10 AS STRING),
     ROUND(-price, 1), ROUND(-price), ROUND(n * 5, -1), ROUND(x / 2, 1), ROUND(x * 0.402e0, 2),
     EXTRACTJSONFIELD('{"null": null}', '$.null'), EXTRACTJSONFIELD('{"a": null}', '$.b'), CAST(name AS TIMESTAMP),
     CAST(CONCAT('2026-01-31T00:30:0', CAST(ROWOFFSET AS STRING), '.5-02:30') AS TIMESTAMP),
@@ -249,8 +250,8 @@ def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Si
 
 
 def test_explode_has_the_rows_of_the_own_engine(site: Site) -> None:
-    query = "SELECT id, EXPLODE(ARRAY[home, STRUCT(city := name, zip := n)])->city FROM s EMIT CHANGES LIMIT 6"
-    on_flink, own = site.both_answers(f"{FROM_THE_BEGINNING} {query}")
+    items = "id, EXPLODE(ARRAY[home, STRUCT(city := name, zip := n)])->city, EXPLODE(parts)"
+    on_flink, own = site.both_answers(f"{FROM_THE_BEGINNING} SELECT {items} FROM s EMIT CHANGES LIMIT 6")
     assert on_flink == own
 
 
@@ -258,7 +259,8 @@ def test_a_result_keeps_a_missing_key_and_has_the_time_of_its_column(site: Site)
     keys = (b'{"A":1,"B":2}', None, b'{"A":null,"B":null}')
     fill(site.address, "paired", [(keys[0], b"{}"), *((key, b'{"sent": [5000]}') for key in keys)])
     site.on_flink(
-        "CREATE SOURCE STREAM paired (a INT KEY, b INT KEY, sent ARRAY<BIGINT>) WITH (KAFKA_TOPIC='paired', FORMAT='JSON');"
+        "CREATE SOURCE STREAM paired (a INT KEY, b INT KEY, sent ARRAY<BIGINT>) "
+        "WITH (KAFKA_TOPIC='paired', FORMAT='JSON');"
         "CREATE STREAM timed WITH (TIMESTAMP='sent') AS SELECT a, b, sent[1] AS sent FROM paired"
     )
     settles(lambda: Counter(key for key, _ in site.committed("TIMED")), Counter(keys), PATIENCE_S)
@@ -275,12 +277,16 @@ def test_a_result_keeps_a_missing_key_and_has_the_time_of_its_column(site: Site)
         "WHERE item LIKE '_' AND rowpartition < 2 GROUP BY 1 HAVING total > 0 ORDER BY count(*) DESC, 1 LIMIT 5",
         "WITH t AS (SELECT big, price, _key, _offset, _timestamp FROM things WHERE _key <> 'k2' "
         "AND _timestamp < '2023-11-14T20:00:00-05:00') "
-        "SELECT ('2026-01-31T00:30:0' || t._offset::VARCHAR || '+02:00')::TIMESTAMP, t.big, s.home.zip, s.price, s.tags, s.rowoffset, "
+        "SELECT ('2026-01-31T00:30:0' || t._offset::VARCHAR || '+02:00')::TIMESTAMP, "
+        "t.big, s.home.zip, s.price, s.tags, s.rowoffset, "
         "CAST(t.price AS INT), upper(t._key), date_trunc('minute', t._timestamp) FROM t LEFT JOIN s ON t._key = s.id "
         "ORDER BY t._offset DESC",
+        "SELECT id, NOT (n > 0), n + 1 > 0, id || name, trim(name), n / 2 / 2, x / 2, sum(n) / 2, avg(n), "
+        "round(x), round(x / 2, 1), floor(x), sum(n) FILTER (ok) FROM s GROUP BY id, name, n, x ORDER BY id",
+        "SELECT _key, big / 2, CAST(x AS INT), NOT (x > 0) FROM things WHERE _offset = 0 OR x IS NULL ORDER BY 1",
         "SELECT customer FROM orders UNION SELECT item FROM orders ORDER BY 1",
     ],
-    ids=["aggregate", "join", "union"],
+    ids=["aggregate", "join", "stream", "topic", "union"],
 )
 def test_an_adhoc_query_has_the_answer_of_duckdb(site: Site, events: list[OracleEvent], query: str) -> None:
     on_flink, own = map(json.loads, site.both_answers(query))

@@ -103,6 +103,10 @@ def test_a_csv_file_keeps_its_own_format_of_times(tmp_path):
         assert database.execute(with_offsets(database, f"FROM '{file}'")[0]).fetchall() == [(MOMENT,)]
 
 
+def test_a_pull_query_keeps_its_casts_to_days(database):
+    assert with_offsets(database, "SELECT s::DATE FROM t", is_pull=True) == ("SELECT s::DATE FROM t", [])
+
+
 def test_random_times_are_those_of_python(database):
     chance = random.Random(3)
     zones = [timezone(timedelta(minutes=15 * chance.randrange(-48, 56))) for _ in range(200)]

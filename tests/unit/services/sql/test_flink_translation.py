@@ -59,7 +59,6 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("TABLE r AS SELECT id, n FROM w", "reading the table W, which has windowed keys,"),
         ("TABLE r AS SELECT n, COUNT(*) AS c FROM s WINDOW SESSION (1 HOUR) GROUP BY n", "a SESSION window"),
         ("STREAM r AS SELECT id, t FROM s", "the type TIME"),
-        ("STREAM r AS SELECT id, EXPLODE(parts), EXPLODE(ARRAY[n]) FROM s", "EXPLODE of several arrays"),
         ("STREAM r AS SELECT id, CUBE_EXPLODE(ARRAY[n]) FROM s", "CUBE_EXPLODE"),
         ("TABLE r AS SELECT n, COUNT_DISTINCT(parts) FROM s GROUP BY n", "COUNT_DISTINCT over values of the type"),
         ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),
@@ -179,6 +178,8 @@ def test_an_adhoc_query_has_the_columns_of_duckdb_and_reads_only_the_used_fields
         ("SELECT _headers FROM t", "the column _headers"),
         ("SELECT a FROM t", "the column a, whose field in the record value has a name that is ambiguous in SQL"),
         ("SELECT a_1 FROM t", "the column A_1, whose field in the record value has a name that is ambiguous in SQL"),
+        ("SELECT m / 0.5 FROM other", "the division of decimals"),
+        ("SELECT id::INT FROM other", "AS INT) in a SELECT without EMIT that reads a stream"),
         ("SELECT * FROM names", "a pull query on the table NAMES"),
     ],
 )

@@ -46,12 +46,13 @@ _IGNORED: Final = (
 )
 
 
-def with_offsets(database: duckdb.DuckDBPyConnection, select: str) -> tuple[str, list[str]]:
+def with_offsets(database: duckdb.DuckDBPyConnection, select: str, *, is_pull: bool = False) -> tuple[str, list[str]]:
     """Return the SELECT in which offsets count, and notices of the places where they still do not. The tables of the
-    SELECT must exist. Its columns keep their names. Raises duckdb.Error."""
+    SELECT must exist. Its columns keep their names. In a query that `is_pull`, a cast to DATE or TIME keeps KSQL's
+    meaning. Raises duckdb.Error."""
     with suppress(RecursionError):
         if not (tree := parsed(database, select))["error"]:
-            rewriter = _OffsetRewriter(database, tree)
+            rewriter = _OffsetRewriter(database, tree, ("DATE", "TIME") if is_pull else ())
             rewritten = rewriter.rewritten(tree)
             notices = [_IGNORED.format(place) for place in sorted(rewriter.unreached)]
             return select if rewritten == tree else tree_sql(database, rewritten), notices
@@ -62,7 +63,8 @@ def with_offsets(database: duckdb.DuckDBPyConnection, select: str) -> tuple[str,
 class _OffsetRewriter:
     """`unreached`: names for the casts of text to times that cannot be rewritten."""
 
-    def __init__(self, database: duckdb.DuckDBPyConnection, tree: SyntaxNode) -> None:
+    def __init__(self, database: duckdb.DuckDBPyConnection, tree: SyntaxNode, kept_types: Collection[str]) -> None:
+        self._kept_types = kept_types
         self.unreached: set[str] = set()
         self._database = database
         self._common_tables = {entry["key"].lower() for node in nodes_in(tree) for entry in node.get("map", ())}
@@ -140,7 +142,7 @@ class _OffsetRewriter:
                 replacement = self._cast(dict(operand), type_, "CAST")
                 operand.clear()
                 operand.update(replacement)
-        if (type_ := _written_type(node)) and _may_have_offset(node["child"]):
+        if (type_ := _written_type(node)) and type_ not in self._kept_types and _may_have_offset(node["child"]):
             cast = self._cast(copy["child"], type_, "TRY_CAST" if node["try_cast"] else "CAST")
             return cast | {"alias": node["alias"]}
         return self._csv_with_offsets(copy) if _position(node) in self._csv_times and _is_csv(node) else copy

@@ -169,7 +169,8 @@ class AdhocTranslator(FlinkTranslator):
         is_text = node.this.is_type(*exp.DataType.TEXT_TYPES)
         if is_text and type_ in ("TIMESTAMP", "DATE") and (not node.this.is_string or _has_zone(node.this)):
             time = parsed_time(value, type_)
-            return time if isinstance(node, exp.TryCast) else f"COALESCE({time}, {cast(value, type_)})"
+            or_failure = f"CASE WHEN {time} IS NULL THEN {cast(value, type_)} ELSE {time} END"
+            return time if isinstance(node, exp.TryCast) else or_failure
         if type_ in ("INTEGER", "BIGINT") and node.this.is_type("double") and not node.this.is_number:
             value = f"CASE WHEN {value} - FLOOR({value}) = 0.5 THEN 2 * ROUND({value} / 2) ELSE ROUND({value}) END"
         elif type_ in ("INTEGER", "BIGINT") and node.this.is_type(*exp.DataType.REAL_TYPES):

@@ -18,10 +18,12 @@ from sqlglot.optimizer.scope import traverse_scope
 from sqlglot.schema import MappingSchema
 
 from logctl.common.errors import UsageError
+from logctl.services.sql.model.adhoc.pull_translation import PullTranslation
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name
 from logctl.services.sql.model.flink.adhoc_expressions import AdhocTranslator
 from logctl.services.sql.model.flink.connection import FlinkConnection
+from logctl.services.sql.model.flink.pull_expressions import PullTranslator
 from logctl.services.sql.model.flink.queries import COMMON_SETTINGS, FlinkProgram
 from logctl.services.sql.model.flink.results import as_text
 from logctl.services.sql.model.flink.sources import FlinkSource, TopicReading
@@ -72,8 +74,9 @@ class FlinkAdhocQuery:
         for name, given in inputs.items():
             if lowered.setdefault(name.lower(), given).relation != given.relation:
                 raise unsupported(f"reading two topics whose names differ only by case (one is {name})")
-        columns = self._describe(lowered)
-        tree = self._qualified(lowered)
+        is_pull = any(given.relation.name for given in lowered.values())
+        columns = self._describe(lowered, is_pull)
+        tree = self._qualified(lowered, is_pull)
         if len(tree.selects) != len(columns):
             raise unsupported("a select list whose wildcards cannot be expanded into single columns")
         used: dict[str, set[str]] = {name: set() for name in lowered}
@@ -84,7 +87,8 @@ class FlinkAdhocQuery:
         definitions = []
         for number, (name, given) in enumerate(lowered.items()):
             definitions += _definitions(name, f"_logctl_source_{number}", given, used[name], connection)
-        return columns, FlinkProgram(dict(_SETTINGS), definitions, _statement(tree, columns))
+        statement = _statement(tree, columns, PullTranslator() if is_pull else AdhocTranslator())
+        return columns, FlinkProgram(dict(_SETTINGS), definitions, statement)
 
     def _columns_of(self, given: AdhocInput) -> dict[str, str]:
         """With the columns that an ad-hoc query must name to get them."""
@@ -96,18 +100,19 @@ class FlinkAdhocQuery:
             raise unsupported(f"the column {min(unread)}")
         return columns | RECORD_COLUMNS
 
-    def _describe(self, inputs: Mapping[str, AdhocInput]) -> list[SqlColumn]:
+    def _describe(self, inputs: Mapping[str, AdhocInput], is_pull: bool) -> list[SqlColumn]:
         with TemporaryDirectory() as folder, open_database(Path(folder), threads=1) as database:
             try:
                 for name, given in inputs.items():
                     listed = ", ".join(f"{quote_name(n)} {type_}" for n, type_ in self._columns_of(given).items())
                     database.execute(f"CREATE TABLE {quote_name(name)} ({listed})")
-                described = database.sql(self._text).description
+                select = PullTranslation(database, self._text).query() if is_pull else self._text
+                described = database.sql(select).description
             except duckdb.Error as error:
                 raise UsageError(f"the SELECT is not valid: {_first_line(error)}") from None
         return [SqlColumn(name, str(type_)) for name, type_, *_ in described]
 
-    def _qualified(self, inputs: Mapping[str, AdhocInput]) -> exp.Query:
+    def _qualified(self, inputs: Mapping[str, AdhocInput], is_pull: bool) -> exp.Query:
         """With lower-case names, without stars and ordinals, and with types."""
         tables = {
             quote_name(name): {quote_name(column): type_ for column, type_ in self._columns_of(given).items()}
@@ -116,15 +121,17 @@ class FlinkAdhocQuery:
         try:
             schema = MappingSchema(dict(tables), dialect="duckdb")
             tree = qualify(self._tree.copy(), dialect="duckdb", schema=schema)
+            for division in tree.find_all(exp.Div):
+                division.set("typed", is_pull)
             return annotate_types(tree, schema=schema, dialect="duckdb")
         except (SqlglotError, RecursionError) as error:
             raise UsageError(f"the SELECT cannot be translated for Flink: {_first_line(error)}") from None
 
 
-def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:
+def _statement(tree: exp.Query, columns: Sequence[SqlColumn], translator: AdhocTranslator) -> str:
     """Values become texts outside the query, and Flink keeps only the order of the outermost query. The sort keys
     follow the texts: Flink's optimizer can drop a sort by a column that is not selected."""
-    translator, outer = AdhocTranslator(), exp.Select()
+    outer = exp.Select()
     for clause in ("order", "limit", "offset"):
         if (part := tree.args.get(clause)) is not None:
             outer.set(clause, part.pop())

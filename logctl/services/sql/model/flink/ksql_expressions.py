@@ -29,6 +29,7 @@ _SAME_NAMES: Final = (
     "DEGREES", "RADIANS", "COALESCE", "NULLIF", "CONCAT_WS",
 )  # fmt: skip
 _WITH_PATTERNS: Final = ("EXTRACTJSONFIELD", "TIMESTAMPTOSTRING", "FORMAT_TIMESTAMP")
+TRIMMED: Final = r"REGEXP_REPLACE({0}, '\A[\x00-\x20]+|[\x00-\x20]+\z', '')"
 _START: Final = "CASE WHEN {1} < 0 THEN GREATEST(CHAR_LENGTH({0}) + {1} + 1, 1) WHEN {1} >= 0 THEN GREATEST({1}, 1) END"
 _TEMPLATES: Final[dict[tuple[str, int | None], str]] = {
     **{(name, None): name + "({all})" for name in _SAME_NAMES},
@@ -37,7 +38,7 @@ _TEMPLATES: Final[dict[tuple[str, int | None], str]] = {
     ("AS_VALUE", 1): "{0}",
     ("UCASE", 1): "UPPER({0})",
     ("LCASE", 1): "LOWER({0})",
-    ("TRIM", 1): r"REGEXP_REPLACE({0}, '\A[\x00-\x20]+|[\x00-\x20]+\z', '')",
+    ("TRIM", 1): TRIMMED,
     ("LEN", 1): "CHAR_LENGTH({0})",
     ("SUBSTRING", 2): f"SUBSTRING({{0}} FROM {_START})",
     ("SUBSTRING", 3): f"SUBSTRING({{0}} FROM {_START} FOR GREATEST({{2}}, 0))",
@@ -66,10 +67,13 @@ def _is_plain_time(node: exp.Expr) -> bool:
     return node.is_string and re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:[\d.]+", node.name) is not None
 
 
-def _rounded(number: str, places: str, type_: str) -> str:
-    """Flink rounds a half away from zero, and KSQL towards the greater number."""
+def rounded(number: str, places: str | None = None, *, is_double: bool) -> str:
+    """Return KSQL's ROUND, which takes a half towards the greater number. Flink's takes it away from zero."""
+    if is_double and places is None:
+        return cast(f"FLOOR({number}) + CASE WHEN {number} - FLOOR({number}) >= 0.5 THEN 1 ELSE 0 END", "BIGINT")
+    places = places or "0"
     away = f"ROUND({number}, {places})"
-    if type_ == "DOUBLE":
+    if is_double:
         is_last_digit = f"{number} <> {away} AND {number} = ROUND({number}, {places} + 1)"
         nearer = f"ROUND({number} * CAST('0.9999999999999998' AS DOUBLE), {places})"
         return f"CASE WHEN {number} < 0 AND {is_last_digit} THEN {nearer} ELSE {away} END"
@@ -157,7 +161,9 @@ class KsqlTranslator(FlinkTranslator):
             raise unsupported(f"{name} of BYTES")
         if name in _WITH_PATTERNS and not nodes[1].unnest().is_string:
             raise unsupported(f"{name} with a pattern or path that is not a literal")
-        values = [self._as(one, _type(node)) if _type(one) == NULL_TYPE else self.sql(one) for one in nodes]
+        is_search = name == "ARRAY_CONTAINS" and _type(nodes[0]) != NULL_TYPE
+        null_type = type_rules.element_type(_type(nodes[0])) if is_search else _type(node)
+        values = [self._as(one, null_type) if _type(one) == NULL_TYPE else self.sql(one) for one in nodes]
         return cast(self._call(node, values), _type(node))
 
     def _call(self, node: exp.Anonymous, values: list[str]) -> str:
@@ -168,9 +174,7 @@ class KsqlTranslator(FlinkTranslator):
             first = f"COALESCE({', '.join(values)})"
             return first if len(values) == 1 else f"{name}({', '.join(f'COALESCE({one}, {first})' for one in values)})"
         if name == "ROUND":
-            if len(values) == 1 and _type(node.expressions[0]) == "DOUBLE":  # halves go up, as in Java
-                return "FLOOR({0}) + CASE WHEN {0} - FLOOR({0}) >= 0.5 THEN 1 ELSE 0 END".format(*values)
-            return _rounded(values[0], [*values, "0"][1], _type(node.expressions[0]))
+            return rounded(*values, is_double=_type(node.expressions[0]) == "DOUBLE")
         template = _TEMPLATES.get((name, len(values))) or _TEMPLATES.get((name, None))
         if template is None:
             raise unsupported(f"{name} with {len(values)} arguments")

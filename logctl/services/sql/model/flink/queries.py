@@ -232,17 +232,17 @@ class _QueryStages:
         return rows + (f"\nWHERE {' AND '.join(conditions)}" if conditions else "")
 
     def _exploded(self) -> str:
-        """Flink spreads the fields of a struct over columns, so the element is read by its position."""
-        [array, *more] = self._plan.exploded
-        if more or array.tree is None:
-            raise unsupported("CUBE_EXPLODE, or EXPLODE of several arrays,")
-        element = type_rules.element_type(array.type)
-        width = len(type_rules.struct_fields(element)) if type_rules.family(element) == "STRUCT" else 1
-        names = ", ".join(f"_logctl_field{number}" for number in range(width))
-        arrays = f"SELECT *, {self._sql(array)} AS _logctl_array"
+        """Flink's UNNEST drops a struct that is null, so the elements are read by their positions."""
+        if any(array.tree is None for array in self._plan.exploded):
+            raise unsupported("CUBE_EXPLODE")
+        arrays = {f"_logctl_array{number}": self._sql(array) for number, array in enumerate(self._plan.exploded)}
+        lengths = [f"COALESCE(CARDINALITY({sql}), 0)" for sql in arrays.values()]
+        named = ", ".join(f"{sql} AS {name}" for name, sql in arrays.items())
+        places = f"SPLIT(REPEAT('x', GREATEST(0, {', '.join(lengths)})), '') AS _logctl_places"
+        elements = ", ".join(f"{name}[_logctl_position] AS e{number}" for number, name in enumerate(arrays))
         return (
-            f"(SELECT *, _logctl_array[_logctl_position] AS e0 FROM ({arrays} FROM {self._filtered()})\n"
-            f"CROSS JOIN UNNEST(_logctl_array) WITH ORDINALITY AS elements ({names}, _logctl_position))"
+            f"(SELECT *, {elements} FROM (SELECT *, {named}, {places} FROM {self._filtered()})\n"
+            "CROSS JOIN UNNEST(_logctl_places) WITH ORDINALITY AS places (_logctl_place, _logctl_position))"
         )
 
     def _left_event_time(self) -> str:
