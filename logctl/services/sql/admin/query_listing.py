@@ -119,7 +119,7 @@ QUERIES: Final = Listing(
         count("FAILED-ROWS", "failed_rows", spare=DETAIL),
         plain("ENGINE", "engine", spare=DETAIL),
         plain("PROBLEM", "problem", prose=True),
-        count("UNMATCHED", "unmatched", spare=USEFUL),
+        count("UNMATCHED", "unmatched"),
     ),
     also=OfCluster,
 )

@@ -4,10 +4,10 @@ A query has these stages, in this order, and may lack any but the first and the 
 
     source -> joins -> where -> group_by and window -> aggregates -> having -> output
 
-Before grouping, expressions name the source's columns as `l."NAME"` and those of the joined relations as
-`r."NAME"`, `r2."NAME"`, ... All inputs also have ROWTIME (BIGINT, ms), ROWPARTITION and ROWOFFSET.
-After grouping they name only `g0`, `g1`, ... (the values of `group_by`),
-`a0`, `a1`, ... (the aggregates) and, with a window, "WINDOWSTART" and "WINDOWEND" (BIGINT, ms).
+Before grouping, expressions name the source's columns as `l."NAME"` and those of the joined relations as `r."NAME"`,
+`r2."NAME"`, ... All inputs also have ROWTIME (BIGINT, ms), ROWPARTITION and ROWOFFSET. After grouping they name only
+`g0`, `g1`, ... (the values of `group_by`), `a0`, `a1`, ... (the aggregates) and, with a window, "WINDOWSTART" and
+"WINDOWEND" (BIGINT, ms).
 
 Types are written as DuckDB writes them: BOOLEAN, INTEGER, BIGINT, DOUBLE, DECIMAL(p,s), VARCHAR, BLOB, DATE, TIME,
 TIMESTAMP, T[], MAP(VARCHAR, T) and STRUCT("NAME" T, ...).
