@@ -66,7 +66,9 @@ def print_topic(session: Session, statement: PrintStatement, options: SqlOptions
     notices = [] if from_beginning else [_FROM_THE_END]
 
     def check_stop() -> None:
-        if stopped.is_set() or (options.cancelled and options.cancelled.is_set()):
+        """The consumer gives no batch while it waits, so a worker thread cannot see that the process is ending."""
+        is_cancelled = stopped.is_set() or (options.cancelled and options.cancelled.is_set())
+        if is_cancelled or not threading.main_thread().is_alive():
             raise _PrintStopped
 
     def row(partition: int, stored: Record) -> SqlRow:
