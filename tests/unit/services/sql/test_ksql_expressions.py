@@ -84,6 +84,7 @@ VALUES = {
     "ARRAY[FILTER(extras, (k, v) => v > 1), FILTER(extras, (k, v) => k = 'x')]": [{}, {"x": 1}],
     "ARRAY[TRANSFORM(ARRAY[1, NULL], x => x + 1), FILTER(ARRAY[1], x => note LIKE 'a')]": [None, None],
     "ARRAY[REDUCE(extras, big, (s, k, v) => s - v), REDUCE(SPLIT(note, ','), 5, (s, t) => 0)]": [2**53, 5],
+    "TRANSFORM(tags, t => CASE WHEN t = 'a' OR t = 'c' THEN 1 ELSE 0 END)": [0, 1, 0, 0],
     "REDUCE(tags, note, (s, t) => 'x')": None,
     # Casts
     "CAST(ARRAY[1e7, -1.5e-4, 1.25e22, 1e-3, 0e0, LN(0), NULL] AS STRING)": (
@@ -376,6 +377,12 @@ def test_random_doubles_are_rounded_and_written_by_their_shortest_digits(databas
     for number, text in zip(numbers, computed(database, f"CAST({doubles} AS ARRAY<STRING>)"), strict=True):
         assert Decimal(text) == number
         assert re.fullmatch(r"-?\d+\.\d+" if -3 <= number.adjusted() < 7 else r"-?[1-9]\.\d+E-?[1-9]\d*", text)
+
+
+def test_a_lambda_function_after_grouping_sees_groups_and_aggregates():
+    select = "SELECT UCASE(id), TRANSFORM(COLLECT_LIST(note), n => UCASE(n) + UCASE(id)) AS x FROM orders"
+    sql = plan(f"{select} GROUP BY UCASE(id) EMIT CHANGES").outputs[1].sql
+    assert duckdb.execute(f"SELECT {sql} FROM (SELECT 'O' AS g0, ['a'] AS a0)").fetchone() == (["AO"],)
 
 
 def test_random_decimal_arithmetic_equals_that_of_fractions(database):

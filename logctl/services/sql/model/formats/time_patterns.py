@@ -209,7 +209,7 @@ def _has_field(kind: TimeKind, token: str) -> bool:
 
 def _zone_name(zone: TimeZone, offset: str, utc_name: str) -> str | None:
     if not isinstance(zone, str):
-        return _OFFSET.format("", offset) if zone else quote_text(utc_name)
+        return _OFFSET.replace("{1}", offset) if zone else quote_text(utc_name)
     if zone not in _ZONE_NAMES:
         return None
     standard, winter, summer = _ZONE_NAMES[zone]

@@ -153,8 +153,8 @@ class _Compiler:
         word = node.key.upper()
         left, right = self._condition(node.this, word), self._condition(node.expression, word)
         if self._variables:  # the right side must not fail if the left side decides
-            test = left if word == "AND" else f"NOT {left}"
-            return SqlExpression(f"(CASE WHEN {test} THEN {right} ELSE {word == 'OR'} END)", "BOOLEAN")
+            results = f"{right} ELSE false" if word == "AND" else f"true ELSE {right}"
+            return SqlExpression(f"(CASE WHEN {left} THEN {results} END)", "BOOLEAN")
         return SqlExpression(f"({left} {word} {right})", "BOOLEAN")
 
     def inversion(self, node: exp.Not) -> SqlExpression:
