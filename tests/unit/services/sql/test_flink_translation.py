@@ -63,6 +63,13 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("TABLE r AS SELECT n, COUNT_DISTINCT(parts) FROM s GROUP BY n", "COUNT_DISTINCT over values of the type"),
         ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),
         ("STREAM r AS SELECT id, MASK(customerid) AS c FROM s", "the function MASK"),
+        ("STREAM r AS SELECT id, TRANSFORM(ARRAY[n], v => v) AS c FROM s", "the function TRANSFORM"),
+        (
+            "STREAM r AS SELECT id, TIMESTAMPTOSTRING(ROWTIME, id) AS c FROM s",
+            "a pattern or path that is not a literal",
+        ),
+        ("STREAM r AS SELECT id, CAST(id AS BYTES) AS c FROM s", "CAST from VARCHAR to BYTES"),
+        ("STREAM r AS SELECT id, CONCAT(CAST(NULL AS BYTES)) AS c FROM s", "CONCAT of BYTES"),
         ("STREAM r AS SELECT id, TIMESTAMPTOSTRING(ROWTIME, 'HH', 'CET') AS c FROM s", "TIMESTAMPTOSTRING with 3"),
         ("STREAM r AS SELECT id, n FROM s WHERE id LIKE customerid", "LIKE with a pattern that is not a literal"),
         ("STREAM r AS SELECT id, n AS `_logctl_key` FROM s", "the column name _logctl_key"),
