@@ -27,9 +27,14 @@ from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
+SESSION_PROPERTIES = {"ksql.persistence.wrap.single.values", "ksql.output.topic.name.prefix"}
+"""The properties of a case that change its records or topics. A user would give them with SET."""
+
 
 def define(case, schemas, topics):
     definitions = SqlDefinitions()
+    for name in SESSION_PROPERTIES & case.get("properties", {}).keys():
+        parse_statement(f"SET '{name}' = '{case['properties'][name]}'")
     for number, text in enumerate(case["statements"]):
         statement = parse_statement(text)
         if isinstance(statement, ksql.CreateRelation | ksql.CreateAsSelect) and statement.name in definitions.relations:

@@ -123,7 +123,7 @@ def _json_schema(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
 def _nullable(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
     """Connect's converter ignores `connect.type` beside a list of types."""
     schema = _json_schema(column_type, for_java)
-    if for_java and column_type.kind in _CONNECT_TYPES:
+    if for_java and column_type.kind in (*_CONNECT_TYPES, "INTEGER"):
         return {"oneOf": [{"type": "null"}, schema]}
     return schema | {"type": [schema["type"], "null"]}
 

@@ -306,6 +306,12 @@ def test_connect_s_json_schema_gives_the_order_of_columns_and_times_as_numbers(d
     ]
 
 
+def test_an_int_of_json_sr_has_the_form_in_which_connect_sees_its_size(database, registry):
+    values(database, stream("a INT", "VALUE_FORMAT='JSON_SR'"), "1", registry=registry)
+    [_, integer] = json.loads(registry.version("t-value").source.text)["properties"]["A"]["oneOf"]
+    assert integer == {"type": "integer", "connect.type": "int32"}
+
+
 def test_an_avro_time_is_its_number_in_an_integer_column(database, registry):
     moment = {"type": "long", "logicalType": "timestamp-micros"}
     registry.add(
