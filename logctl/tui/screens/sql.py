@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 _LAST_RUN: Final = "last ad-hoc query"
 _DETAIL_CHARACTERS_MAX: Final = 2000
 _MESSAGE_LINES_MAX: Final = 5
+_PADDING_CELLS: Final = 2
 _BAR_CELLS: Final = 20
 
 
@@ -150,7 +151,7 @@ class SqlView(ResourceView):
         run = self.run
         if run is None:
             return ()
-        width = max(20, self._pane.size.width if self._pane is not None else 0)
+        width = max(20, self._pane.size.width - _PADDING_CELLS if self._pane is not None else 0)
         role = WARNING if run.error is None else ALERT
         texts = [line[:_DETAIL_CHARACTERS_MAX] for text in _messages(run) for line in text.split("\n") if line.strip()]
         messages = [line for text in texts[: _MESSAGE_LINES_MAX + 1] for line in wrapped([(text, role)], width)]

@@ -151,7 +151,7 @@ def _compute(
         try:
             try:
                 return _attempt(reads, database.cursor(), syntax, sources, pull)
-            except duckdb.BinderException as error:
+            except (duckdb.BinderException, UsageError) as error:  # KSQL too refuses a field of undecided type
                 only_undecided = not DuckDbFault.UNKNOWN_COLUMN.found_in(error)
                 if not any(source.search_fields(only_undecided=only_undecided) for source in sources.values()):
                     raise

@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import TopicPartition, list_offsets
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
 from logctl.services.sql.admin.query_reads import QueryCondition, query_conditions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
+from logctl.wire.special_timestamps import LATEST
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -50,11 +52,13 @@ class WriterChecks:
         self._session = session
         self._options = options
         self._patience: Deadline | None = None
+        self._derived_topics: set[str] = set()
         self._problems: dict[str, str | None] = {}
 
     def notices(self, relation: SqlRelation, queries: Sequence[QueryDefinition]) -> list[str]:
         """Return a notice for each of the upstream queries that holds results back. Call this before the relation's end
         offsets are fixed. Raises OutdatedRelation for a strict query, and Cancelled."""
+        self._derived_topics |= {query.sink.topic for query in queries if query.engine == "logctl"}
         unexamined = [query for query in queries if query.id not in self._problems]
         conditions = query_conditions(self._session.renewed(), unexamined)
         self._problems |= {query.id: self._problem(query, conditions[query.id]) for query in unexamined}
@@ -89,19 +93,28 @@ class WriterChecks:
     def _lag(self, query: QueryDefinition, *, waits: bool) -> int | None:
         """Return how many of the records that the inputs hold now are still unread after the wait."""
         self._patience = patience = self._patience or Deadline(CATCH_UP_S, whole=self._session.deadline)
-        backoff, ends = Backoff(), dict[tuple[str, int], int]()
+        backoff, ends = Backoff(), self._derived_ends(query)
         while (positions := self._positions(query)) is not None:
-            ends = ends or {(position.topic, position.partition): position.end for position in positions}
-            lag = sum(
-                min(position.lag, max(0, ends.get((position.topic, position.partition), 0) - position.offset))
-                for position in positions
-            )
+            lag = 0
+            for position in positions:
+                end = ends.setdefault((position.topic, position.partition), position.end)
+                lag += min(position.lag + max(0, end - position.end), max(0, end - position.offset))
             if not (lag and waits) or patience.expired:
                 return lag
             if self._options.cancelled and self._options.cancelled.is_set():
                 raise Cancelled("the query was cancelled")
             backoff.pause(patience)
         return None
+
+    def _derived_ends(self, query: QueryDefinition) -> dict[TopicPartition, int]:
+        """Return the high watermarks of the inputs that queries write. A writer's offsets can show a commit a moment
+        before its results become readable."""
+        cluster, deadline = self._session.cluster, self._session.renewed().deadline
+        if not (names := [name for name in query.input_topics if name in self._derived_topics]):
+            return {}
+        topics = cluster.refresh(deadline, names).topics
+        partitions = [(topic.name, number) for topic in topics for number in range(len(topic.partitions))]
+        return list_offsets(cluster, dict.fromkeys(partitions, LATEST), False, deadline)
 
     def _positions(self, query: QueryDefinition) -> list[QueryPosition] | None:
         return query_positions(self._session.cluster, [query], self._session.renewed().deadline).get(query.id)

@@ -89,6 +89,17 @@ def test_an_answer_names_each_writer_that_holds_results_back(node, operator, mon
 
     commit(operator, "KEPT", 3)
     operator.report("KEPT", "running")
+    with monkeypatch.context() as patched:
+        patched.setattr(writer_checks, "CATCH_UP_S", 0.0)
+        results = Producer({"bootstrap.servers": node.bootstrap_servers, "transactional.id": "results"})
+        results.init_transactions()
+        results.begin_transaction()
+        results.produce("KEPT", b"{}")
+        assert results.flush(60) == 0
+        operator.report("SUMS", "running")
+        assert f"{writer} is behind" in answer_to(operator, "SELECT * FROM sums")[1][0]
+        results.abort_transaction()
+    commit(operator, "SUMS", 2)
     for state in ("waiting", "failed"):
         operator.report("SUMS", state, problem="no right")
         [notice] = answer_to(operator, "SELECT * FROM sums a, sums b")[1]
