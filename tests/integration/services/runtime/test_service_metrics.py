@@ -105,9 +105,12 @@ def test_a_mirror_counts_its_copies_and_the_lag_of_a_stopped_partition(site: Mon
 def test_a_query_has_the_figures_of_the_shell_until_it_is_terminated(site: MonitoredSite) -> None:
     topics, address = SqlTopics(site.pair.target.address), site.endpoints["sql"]
     topics.sql(CASES["filter"].create("filter") + CASES["retraction"].create("retraction"))
+    topics.sql("CREATE STREAM held AS SELECT o.id, points FROM orders o JOIN cards c ON o.id = c.id;")
     query, other = topics.query("filter"), topics.query("retraction")
     topics.produce([*ORDERS, OracleEvent("orders", 0, START_MS, "bad", {"amount": "many"})])
     wait_for_value(address, "logctl_sql_query_read_records_total", len(ORDERS) + 1, query=query.id)
+    unmatched = sum(order.value is not None for order in ORDERS)
+    wait_for_value(address, "logctl_sql_query_unmatched_records_total", unmatched, query=topics.query("HELD").id)
     topics.sql(f"PAUSE {query.id};")
     topics.wait_for(query, state="paused")
     topics.produce(ORDERS)
