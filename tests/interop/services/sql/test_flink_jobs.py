@@ -239,7 +239,8 @@ EXPRESSIONS = """id, name, n, big, price, x, ok, tags, `at`, home, parts, `by`, 
     ROUND(-price, 1), ROUND(-price), ROUND(n * 5, -1), ROUND(x / 2, 1), ROUND(x * 0.402e0, 2),
     EXTRACTJSONFIELD('{"null": null}', '$.null'), EXTRACTJSONFIELD('{"a": null}', '$.b'), CAST(name AS TIMESTAMP),
     CAST(CONCAT('2026-01-31T00:30:0', CAST(ROWOFFSET AS STRING), '.5-02:30') AS TIMESTAMP),
-    CAST('2026-01-31T00:30Z' AS TIMESTAMP), COALESCE(CAST(name AS INT), -1), CAST(name AS BOOLEAN)"""
+    CAST('2026-01-31T00:30Z' AS TIMESTAMP), COALESCE(CAST(name AS INT), -1), CAST(name AS BOOLEAN),
+    SUBSTRING(name, NULL), LEN(NULL)"""
 
 
 def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Site) -> None:

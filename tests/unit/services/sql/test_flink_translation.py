@@ -59,6 +59,7 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("TABLE r AS SELECT id, n FROM w", "reading the table W, which has windowed keys,"),
         ("TABLE r AS SELECT n, COUNT(*) AS c FROM s WINDOW SESSION (1 HOUR) GROUP BY n", "a SESSION window"),
         ("STREAM r AS SELECT id, t FROM s", "the type TIME"),
+        ("STREAM r AS SELECT id, ARRAY_MAX(ARRAY[n > 0]) FROM s", "ARRAY_MAX of booleans"),
         ("STREAM r AS SELECT id, CUBE_EXPLODE(ARRAY[n]) FROM s", "CUBE_EXPLODE"),
         ("TABLE r AS SELECT n, COUNT_DISTINCT(parts) FROM s GROUP BY n", "COUNT_DISTINCT over values of the type"),
         ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),

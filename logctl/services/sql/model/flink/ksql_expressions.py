@@ -22,6 +22,7 @@ from logctl.services.sql.model.flink.syntax import (
     unsupported,
 )
 from logctl.services.sql.model.ksql import type_rules
+from logctl.services.sql.model.ksql.functions import FUNCTIONS
 from logctl.services.sql.model.ksql.type_rules import NULL_TYPE, family, ksql_type_name
 
 _SAME_NAMES: Final = (
@@ -61,6 +62,15 @@ TRANSLATED_FUNCTIONS: Final = frozenset({name for name, _ in _TEMPLATES} | {"CON
 
 def _type(node: exp.Expr) -> str:
     return str(node.meta.get("type", NULL_TYPE))
+
+
+def _null_type(call: exp.Anonymous, number: int) -> str:
+    """Return the type for a NULL that is the argument with this index. Flink takes no NULL without a type."""
+    if call.name == "ARRAY_CONTAINS" and _type(call.expressions[0]) != NULL_TYPE:
+        return type_rules.element_type(_type(call.expressions[0]))
+    forms = (form.parameters.split() for form in FUNCTIONS[call.name])
+    kind = next((kinds[number] for kinds in forms if len(kinds) == len(call.expressions)), "")
+    return type_rules.SIMPLE_TYPES.get(kind, _type(call))
 
 
 def _is_plain_time(node: exp.Expr) -> bool:
@@ -161,9 +171,12 @@ class KsqlTranslator(FlinkTranslator):
             raise unsupported(f"{name} of BYTES")
         if name in _WITH_PATTERNS and not nodes[1].unnest().is_string:
             raise unsupported(f"{name} with a pattern or path that is not a literal")
-        is_search = name == "ARRAY_CONTAINS" and _type(nodes[0]) != NULL_TYPE
-        null_type = type_rules.element_type(_type(nodes[0])) if is_search else _type(node)
-        values = [self._as(one, null_type) if _type(one) == NULL_TYPE else self.sql(one) for one in nodes]
+        if name in ("ARRAY_MAX", "ARRAY_MIN") and _type(node) == "BOOLEAN":
+            raise unsupported(f"{name} of booleans")
+        values = [
+            self._as(argument, _null_type(node, number)) if _type(argument) == NULL_TYPE else self.sql(argument)
+            for number, argument in enumerate(nodes)
+        ]
         return cast(self._call(node, values), _type(node))
 
     def _call(self, node: exp.Anonymous, values: list[str]) -> str:
