@@ -31,10 +31,14 @@ SESSION_PROPERTIES = {"ksql.persistence.wrap.single.values", "ksql.output.topic.
 """The properties of a case that change its records or topics. A user would give them with SET."""
 
 
-def define(case, schemas, topics):
-    definitions = SqlDefinitions()
+def set_properties(case):
     for name in SESSION_PROPERTIES & case.get("properties", {}).keys():
         parse_statement(f"SET '{name}' = '{case['properties'][name]}'")
+
+
+def define(case, schemas, topics):
+    definitions = SqlDefinitions()
+    set_properties(case)
     for number, text in enumerate(case["statements"]):
         statement = parse_statement(text)
         if isinstance(statement, ksql.CreateRelation | ksql.CreateAsSelect) and statement.name in definitions.relations:
