@@ -137,9 +137,9 @@ class _OffsetRewriter:
             if item != original and not item["alias"] and all(one.get("class") != "STAR" for one in nodes_in(item)):
                 item["alias"] = expression_sql(self._database, original)
         if self._implicit and "class" in node:
-            for index, type_ in self._implicit.get(_outline(node), {}).items():
+            for index, target in self._implicit.get(_outline(node), {}).items():
                 operand = _operands(copy)[index]
-                replacement = self._cast(dict(operand), type_, "CAST")
+                replacement = self._cast(dict(operand), target, "CAST")
                 operand.clear()
                 operand.update(replacement)
         if (type_ := _written_type(node)) and type_ not in self._kept_types and _may_have_offset(node["child"]):
