@@ -22,6 +22,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).parents[2]))
 
 from support.ksql_cases.cases import POSITIONS, dumps, load_cases
+from support.ksql_cases.differences import REASONS
 from support.ksql_cases.queries import run_case
 
 
@@ -33,6 +34,11 @@ def report(results):
         r["message"][:90] for r in results if r["verdict"] == "refused" and not r["negative"]
     )
     print("First refusals:", *(f"{n:5} {message}" for message, n in refusals.most_common(40)), sep="\n")
+    print("Different results:")
+    for result in results:
+        if result["verdict"] not in ("right", "refused") and not result["negative"]:
+            reason = REASONS.get(result["id"].partition("/")[0], "NO LISTED REASON")
+            print(f"  {result['id']}: {result['verdict']}: {reason}")
 
 
 def main():
