@@ -228,7 +228,7 @@ class _DefinitionDraft:
         if entry.options.engine == "flink":
             from logctl.services.sql.admin.flink_jobs import check_plan
 
-            check_plan(plan)
+            self._warnings += check_plan(plan)
         else:
             check_step_limits(plan)
         check_writable(plan.sink)

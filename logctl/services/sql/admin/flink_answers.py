@@ -19,7 +19,7 @@ from logctl.services.sql.admin.masking import masking_rules
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlRelation
 from logctl.services.sql.model.flink.adhoc_query import RECORD_COLUMNS, UNREAD_COLUMNS, AdhocInput, FlinkAdhocQuery
 from logctl.services.sql.model.flink.connection import FlinkConnection
-from logctl.services.sql.model.flink.queries import FlinkProgram, select_program
+from logctl.services.sql.model.flink.queries import FlinkProgram, join_warnings, select_program
 from logctl.services.sql.model.flink.results import FlinkChangelog
 
 _POLL_S: Final = 0.1
@@ -42,7 +42,7 @@ def push_answer(session: Session, plan: QueryPlan, options: SqlOptions, limit: i
         starts = None if options.from_beginning else {number: span.end for (_, number), span in held.items()}
         reading = sampled_reading(session.cluster, held, session.deadline)
         readings[topic] = reading._replace(start_offsets=starts, is_strict=options.strict)
-    notices = [] if options.strict else [_UNCOUNTED]
+    notices = join_warnings(plan) + ([] if options.strict else [_UNCOUNTED])
     if plan.source.kind == "TABLE" and not options.from_beginning:
         notices.append(_WHOLE_TABLE)
     elif options.from_beginning is None:

@@ -42,12 +42,13 @@ class FlinkJob(NamedTuple):
         return self.state in _ENDED
 
 
-def check_plan(plan: QueryPlan) -> None:
-    """Raises UsageError for a plan that Flink cannot run with the same meaning. Nothing is sent."""
+def check_plan(plan: QueryPlan) -> list[str]:
+    """Return warnings about the plan's meaning on Flink, or raise UsageError if it cannot run. Nothing is sent."""
     from logctl.services.sql.model.flink.connection import FlinkConnection
-    from logctl.services.sql.model.flink.queries import insert_program
+    from logctl.services.sql.model.flink.queries import insert_program, join_warnings
 
     insert_program(plan, {}, FlinkConnection(""), "")
+    return join_warnings(plan)
 
 
 def required_partitions(plan: QueryPlan) -> int | None:

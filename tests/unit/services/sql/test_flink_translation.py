@@ -15,7 +15,7 @@ from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlR
 from logctl.services.sql.model.flink.adhoc_query import AdhocInput, FlinkAdhocQuery
 from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.ksql_expressions import TRANSLATED_FUNCTIONS
-from logctl.services.sql.model.flink.queries import FlinkProgram, insert_program
+from logctl.services.sql.model.flink.queries import FlinkProgram, insert_program, join_warnings
 from logctl.services.sql.model.flink.results import FlinkChangelog, parse_value
 from logctl.services.sql.model.flink.sources import TopicReading
 from logctl.services.sql.model.flink.spellings import FieldSpellings
@@ -75,9 +75,6 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
         ("STREAM r AS SELECT id, n FROM s WHERE id LIKE customerid", "LIKE with a pattern that is not a literal"),
         ("STREAM r AS SELECT id, n AS `_logctl_key` FROM s", "the column name _logctl_key"),
         ("STREAM r AS SELECT s.id, aliases FROM s ASOF JOIN names ON s.id = names.id", "in a joined table"),
-        ("STREAM r AS SELECT s.id, n FROM s JOIN names ON s.id = names.id", "a table without ASOF"),
-        ("STREAM r AS SELECT * FROM s LEFT JOIN other WITHIN 1 HOUR ON s.id = other.id", "without GRACE PERIOD"),
-        ("STREAM r AS SELECT * FROM s RIGHT JOIN other WITHIN 1 HOUR ON s.id = other.id", "without GRACE PERIOD"),
         ("TABLE r AS SELECT * FROM ages JOIN names ON ages.id = names.id", "a join of two tables"),
         (
             "STREAM r AS SELECT * FROM s JOIN other WITHIN 1 HOUR ON s.id = other.id "
@@ -236,3 +233,19 @@ def test_only_a_row_that_is_not_replaced_becomes_a_tombstone() -> None:
 def test_no_consumer_of_a_job_creates_its_topic() -> None:
     sources = program("STREAM r AS SELECT s.id, n FROM s ASOF JOIN names ON s.id = names.id").definitions[:2]
     assert ["'properties.allow.auto.create.topics' = 'false'" in source for source in sources] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("join", "remedies"),
+    [
+        ("JOIN names ON s.id = names.id", ["ASOF JOIN"]),
+        ("ASOF JOIN names ON s.id = names.id", []),
+        ("LEFT JOIN other WITHIN 1 HOUR ON s.id = other.id", ["GRACE PERIOD"]),
+        ("LEFT JOIN other WITHIN 1 HOUR GRACE PERIOD 1 MINUTE ON s.id = other.id", []),
+    ],
+)
+def test_a_join_that_differs_on_flink_runs_with_a_warning(join, remedies):
+    text = f"STREAM r AS SELECT s.id, s.n FROM s {join}"
+    assert program(text).statement
+    warnings = join_warnings(plan(text))
+    assert [remedy for remedy in ("ASOF JOIN", "GRACE PERIOD") if remedy in "".join(warnings)] == remedies

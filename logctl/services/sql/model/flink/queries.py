@@ -97,7 +97,7 @@ def select_program(plan: QueryPlan, readings: Mapping[str, TopicReading], connec
 
 
 def _check_joins(plan: QueryPlan) -> None:
-    """Raise UsageError for the joins to which Flink would give another meaning."""
+    """Raise UsageError for the joins that are not translated."""
     if not plan.joins:
         return
     join, *more = plan.joins
@@ -107,15 +107,26 @@ def _check_joins(plan: QueryPlan) -> None:
         raise unsupported("a join of two tables")
     if join.right.window_size_ms is not None:
         raise unsupported("a join of windowed keys")
-    if join.right.kind == "TABLE" and not join.is_as_of:
-        hint = "write ASOF JOIN or ASOF LEFT JOIN: a record then meets only the table's row as of the record's ROWTIME"
-        raise unsupported("a join with a table without ASOF", hint)
     if join.right.kind == "STREAM" and plan.window is not None:
         hint = "join the streams in one query, and aggregate its result in a second query"
         raise unsupported("a window over a join of two streams", hint)
-    if join.kind != "INNER" and not join.has_grace:
-        hint = "add GRACE PERIOD after WITHIN: a record without a partner is then written when both have passed"
-        raise unsupported(f"{join.kind} JOIN of two streams without GRACE PERIOD", hint)
+
+
+def join_warnings(plan: QueryPlan) -> list[str]:
+    """Return how the plan's joins differ on Flink. They are not refused, because earlier releases ran them."""
+    warnings = []
+    for join in plan.joins:
+        if join.right.kind == "TABLE" and not join.is_as_of:
+            warnings.append(
+                "on Flink, a record meets only the table's row as of the record's ROWTIME, and no row that is newer; "
+                "write ASOF JOIN to confirm that, or leave out --engine flink"
+            )
+        elif join.kind != "INNER" and not join.has_grace:
+            warnings.append(
+                f"on Flink, {join.kind} JOIN writes a record without a partner only after its range, and drops records "
+                "that are out of order by more; add GRACE PERIOD, or leave out --engine flink"
+            )
+    return warnings
 
 
 class _QueryStages:
