@@ -64,7 +64,8 @@ def columns_text(relation: SqlRelation) -> str:
 
 def relation_properties(relation: SqlRelation) -> dict[str, Any]:
     """Return the fields that are set, with the columns as text."""
-    fields = relation._asdict() | {"columns": columns_text(relation), "is_source": relation.is_source or None}
+    fields: dict[str, Any] = relation._asdict()
+    fields |= {"columns": columns_text(relation), "is_source": relation.is_source or None}
     fields["window_type"] = "SESSION" if fields.pop("has_sessions") else None
     del fields["header_columns"], fields["version"]
     for part in ("key", "value"):

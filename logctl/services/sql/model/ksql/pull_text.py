@@ -51,7 +51,8 @@ def _end_of_ksql_syntax(found: Sequence[Lexeme], index: int) -> Lexeme | None:
     pattern = _KSQL_SYNTAX.get(found[index].text.upper())
     if pattern is None or [lexeme.text for lexeme in found[index + 1 : index + 2]] != ["("]:
         return None
-    depth, words = 0, []
+    depth = 0
+    words: list[str] = []
     for lexeme in islice(found, index + 1, None):
         depth += (lexeme.text == "(") - (lexeme.text == ")")
         if depth == 0:
