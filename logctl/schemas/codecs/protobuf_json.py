@@ -119,7 +119,8 @@ class ProtobufDocuments:
 
 def _refuse_other_types(message: Any) -> None:
     """The library takes a field with another wire type for an unknown field."""
-    for unknown in UnknownFieldSet(message):
+    unknown_fields: Any = UnknownFieldSet(message)
+    for unknown in unknown_fields:
         if (field := message.DESCRIPTOR.fields_by_number.get(unknown.field_number)) is not None:
             raise ValueError(f"its Protobuf field {field.number} does not have the type of {field.name}")
     for field, value in message.ListFields():
