@@ -74,5 +74,10 @@ class SteppedQuery:
         self.last = self.step(events)
         return self.pipeline.rows()
 
+    def catch_up(self, *events: OracleEvent) -> None:
+        """Run a step after which the streams are at their ends, as in a live query."""
+        chunks = self.chunks(events)
+        self.last = self.run_step(chunks, preceding_offsets=dict(self.offsets))
+
     def records(self) -> list[tuple[bytes | None, bytes | None]]:
         return [(record.key, record.value) for record in self.pipeline.records()]

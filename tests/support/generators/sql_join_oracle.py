@@ -24,9 +24,10 @@ def with_cards(events: Sequence[OracleEvent], seed: int) -> list[OracleEvent]:
 
 def _enriched(rows: str = "orders", *, is_as_of: bool = False) -> str:
     """The rows with `region` and `found` from the version of their customer."""
-    version = f"(SELECT max(n) FROM versions WHERE id = o.customer AND since <= o.{'t' if is_as_of else 'seen'})"
+    versions, time = ("versions", "t") if is_as_of else ("kept_versions", "seen")
+    version = f"(SELECT max(n) FROM {versions} WHERE id = o.customer AND since <= o.{time})"
     if not is_as_of:
-        valid = "SELECT max(n) FROM versions WHERE id = o.customer GROUP BY since"
+        valid = f"SELECT max(n) FROM {versions} WHERE id = o.customer GROUP BY since"
         version = f"coalesce({version}, (SELECT min(n) FROM versions WHERE NOT deleted AND n IN ({valid})))"
     return f"(SELECT o.*, v.region, NOT v.deleted AS found FROM {rows} o LEFT JOIN versions v ON v.n = {version})"
 

@@ -107,8 +107,9 @@ class OracleCase(NamedTuple):
     def create(self, name: str, topic: str | None = None) -> str:
         return f"CREATE {self.kind} {name} WITH (KAFKA_TOPIC='{topic or name}') AS {self.select};"
 
-    def expected(self, events: Sequence[OracleEvent]) -> Counter[tuple[Any, ...]]:
-        with closing(_database(events)) as database:
+    def expected(self, events: Sequence[OracleEvent], preceding: int = 0) -> Counter[tuple[Any, ...]]:
+        """`preceding`: the query had read this many events, all of tables, before the others were produced."""
+        with closing(_database(events, preceding)) as database:
             return Counter(map(_rounded, database.execute(self.sqlite)))
 
     def result(self, records: Iterable[tuple[bytes | None, bytes | None]]) -> Counter[tuple[Any, ...]]:
@@ -129,7 +130,7 @@ def _rounded(row: Sequence[Any]) -> tuple[Any, ...]:
     return tuple(round(value, 9) if isinstance(value, float) else value for value in row)
 
 
-def _database(events: Sequence[OracleEvent]) -> sqlite3.Connection:
+def _database(events: Sequence[OracleEvent], preceding: int) -> sqlite3.Connection:
     """Each table has p (partition), n (position), t (ROWTIME), seen (stream time), id, deleted and the fields."""
     database = sqlite3.connect(":memory:")
     for topic, fields in FIELDS.items():
@@ -148,6 +149,8 @@ def _database(events: Sequence[OracleEvent]) -> sqlite3.Connection:
         database.execute(f"DELETE FROM {table} WHERE n NOT IN (SELECT max(n) FROM all_{table} GROUP BY id)")
     since = "max(t) OVER (PARTITION BY id ORDER BY n) AS since"
     database.execute(f"CREATE TABLE versions AS SELECT *, {since} FROM all_customers")
+    is_replaced = f"EXISTS (SELECT 1 FROM versions WHERE id = v.id AND n > v.n AND n < {preceding})"
+    database.execute(f"CREATE TABLE kept_versions AS SELECT * FROM versions v WHERE NOT {is_replaced}")
     return database
 
 

@@ -94,8 +94,9 @@ def run_query(query, case, registry, schemas, topics, notes):
             numbers = np.zeros(1, np.int32), np.array([offsets[topic]], np.int64), np.array([time_ms], np.int64)
             chunk = RecordChunk(*numbers, *(BinaryColumn.from_list([part]) for part in (key, value, headers)))
             offsets[topic] += 1
+            read = {(name, 0): offset for name, offset in offsets.items()}  # the next record is not written yet
             database.begin()
-            result = pipeline.step({topic: [chunk]}, partitions, partitions)
+            result = pipeline.step({topic: [chunk]}, partitions, partitions, preceding_offsets=read)
             topics[plan.sink.topic] += [(r.key, r.value, r[3]) for r in pipeline.records()]
             database.commit()
             notes += ["late"] * result.late + ["failed row"] * result.failed_rows

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
@@ -35,6 +35,7 @@ from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.event_time import NO_TIME, SettledTime
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
 from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets, TablePrecedence
 from logctl.services.sql.model.database import open_database
 from logctl.wire.record_chunk import RecordChunk
 
@@ -43,6 +44,7 @@ _POLL_S: Final = 0.2
 _FETCH_BYTES: Final = 2 << 20
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
 _FAILED_ROW: Final = "failed row"
+_KEYLESS: Final = "keyless record"
 _LATE: Final = "late record"
 _UNMATCHED: Final = "unmatched record"
 _FAILED_EXPRESSION: Final = "a SQL expression caused an overflow, a bad cast or a division by zero"
@@ -89,6 +91,7 @@ class _PushRun:
         self._timed = {relation.topic for relation in plan.inputs} - self._tables
         self._derived = self._timed.intersection(derived)
         self._time, self._settled_ms = SettledTime(IDLE_AFTER_S), NO_TIME
+        self._precedence = TablePrecedence(plan, self._set_stream_barrier)
         starts, self._history = self._start_offsets()
         self._reader = self._new_reader({partition: (start, None) for partition, start in starts.items()})
         self._moved = {partition: (start, time.monotonic()) for partition, start in starts.items()}
@@ -151,7 +154,12 @@ class _PushRun:
                 self._step([entry for entry in polled if entry[0] in self._tables])
                 yield from self._read_tables_to_their_ends()
                 polled = [entry for entry in polled if entry[0] in self._timed]
-            yield self._step(polled, self._idle_partitions())
+            yield self._step(polled, self._idle_partitions(), self._precedence.advance(self._reader.positions))
+
+    def _set_stream_barrier(self) -> Callable[[PartitionOffsets], bool]:
+        partitions = [partition for partition in self._reader.positions if partition[0] in self._timed]
+        held = ranges(self._session.cluster, partitions, True, Deadline(self._session.timeout_s))
+        return lambda offsets: all(offsets[partition] >= span.end for partition, span in held.items())
 
     def _read_tables_to_their_ends(self) -> Iterator[list[SqlRow]]:
         reader = self._reader
@@ -186,8 +194,13 @@ class _PushRun:
         held = ranges(self._session.cluster, quiet, False, Deadline(self._session.timeout_s))
         return [partition for partition in quiet if positions[partition] >= held[partition].end]
 
-    def _step(self, polled: Sequence[tuple[str, RecordChunk]], idle: Sequence[TopicPartition] = ()) -> list[SqlRow]:
-        if not polled and not idle:
+    def _step(
+        self,
+        polled: Sequence[tuple[str, RecordChunk]],
+        idle: Sequence[TopicPartition] = (),
+        preceding: PartitionOffsets | None = None,
+    ) -> list[SqlRow]:
+        if not (polled or idle or preceding):
             return []
         chunks = {topic: [self._masked.mask(chunk)[0] if self._masked else chunk] for topic, chunk in polled}
         now_s, positions, ends = time.monotonic(), self._reader.positions, self._reader.end_offsets
@@ -195,7 +208,9 @@ class _PushRun:
         if all(partition in ends and positions[partition] >= ends[partition] for partition in derived):
             self._settled_ms = self._time.settled_ms(now_s)
         limit_ms = self._settled_ms if derived or any(topic in self._timed for topic, _ in idle) else None
-        result = self._pipeline.step(chunks, positions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
+        result = self._pipeline.step(
+            chunks, positions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived, preceding_offsets=preceding
+        )
         self._time.note(now_s, result.highest_ms)
         self._account(result)
         return self._pipeline.rows()
@@ -209,7 +224,8 @@ class _PushRun:
             late = "the grace period had ended, so partners or windows may have been missed"
         reasons = {
             "unreadable record": (result.unreadable, f"the first is in {where}"),
-            _FAILED_ROW: (result.failed_rows, _FAILED_EXPRESSION),
+            _FAILED_ROW: (result.failed_rows - result.keyless, _FAILED_EXPRESSION),
+            _KEYLESS: (result.keyless, "a table's record needs a key"),
             _LATE: (result.late, late),
             _UNMATCHED: (result.unmatched or 0, "JOIN leaves such a record out, and an outer join adds NULLs to it"),
         }

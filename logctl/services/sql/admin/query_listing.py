@@ -26,7 +26,9 @@ class ListedQuery(TypedDict):
     unreadable: Annotated[
         int | None, "number of the query's input records that did not fit the declared format and columns"
     ]
-    failed_rows: Annotated[int | None, "number of rows for which an expression of the query failed"]
+    failed_rows: Annotated[
+        int | None, "number of rows for which an expression of the query failed, plus a table's records without a key"
+    ]
     problem: Annotated[str | None, "why the query does not run, or why it drops new records as late"]
     unmatched: Annotated[int | None, "number of stream records that had no partner in the query's joins"]
 
@@ -63,6 +65,7 @@ class DescribedQuery(ListedQuery):
     former_rules: Annotated[
         list[str], "where the query, which an earlier release defined, differs from a new definition with the same text"
     ]
+    late_advice: Annotated[str | None, "how to avoid late records, if the query has counted any"]
 
 
 def listed_query(item: Mapping[str, Any]) -> dict[str, Any]:
@@ -89,12 +92,14 @@ def _headline(item: Mapping[str, Any]) -> str:
         if item["unmatched"] is not None:
             lines.append(f"  records without a join partner: {count_text(item['unmatched'])}")
         held, failed = count_text(item["state_rows"]), count_text(item["failed_rows"])
-        lines.append(f"  rows in the query's state: {held}; rows for which a SQL expression failed: {failed}")
+        lines.append(f"  failed rows (a SQL expression failed, or a table's record had no key): {failed}")
+        lines.append(f"  rows in the query's state: {held}")
     details = {
         "changelog": _changelog_text(item),
         "changelog problem": item["changelog_problem"],
         "watermark": time_text(item["watermark_ms"]),
         "first unreadable record": item["first_unreadable"],
+        "late records": item["late_advice"],
         "problem": item["problem"],
         "advice": item["advice"],
     }
@@ -159,6 +164,7 @@ DESCRIBED_QUERIES: Final = Listing(
             plain("CHANGELOG-TOPIC", "changelog_topic"),
             size("CHANGELOG-SIZE", "changelog_bytes"),
             plain("CHANGELOG-PROBLEM", "changelog_problem"),
+            plain("LATE-ADVICE", "late_advice"),
         ),
     ),
     OfCluster,

@@ -17,7 +17,7 @@ from logctl.services.sql.admin.definition_store import read_definitions, read_st
 from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
-from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules
+from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules, plan_of
 from logctl.services.sql.model.status import STALE_AFTER_MS, QueryStatus, skip_advice
 
 if TYPE_CHECKING:
@@ -222,7 +222,21 @@ def _item(
         "advice": condition.advice,
         "positions": [cast(ListedQueryPosition, position._asdict()) for position in positions or ()],
         "former_rules": _former_rules(query),
+        "late_advice": _late_advice(query) if status and status.late else None,
     }
+
+
+def _late_advice(query: QueryDefinition) -> str | None:
+    try:
+        plan = plan_of(query)
+    except UsageError:  # the query's state names a statement that cannot be planned
+        return None
+    if plan.window is None and all(join.right.kind == "TABLE" for join in plan.joins):
+        return "ASOF JOIN keeps a table's versions for 24 hours; a new query without ASOF has no late records"
+    return (
+        "create the query again with a longer GRACE PERIOD; if a partition pauses while others go on, raise "
+        "--idle-after of `logctl sql run`, because the watermark does not wait for an idle partition"
+    )
 
 
 def _former_rules(query: QueryDefinition) -> list[str]:

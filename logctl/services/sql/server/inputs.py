@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -16,6 +17,7 @@ from logctl.client.routing import METADATA_MAX_AGE_S, Cluster
 from logctl.services.sql.model.continuous.event_time import NO_TIME, SettledTime
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.continuous.replay import result_delay_ms
+from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets, TablePrecedence
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.server.chains import InputBarrier, QueryChains, WriterProgress
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
@@ -56,6 +58,7 @@ class StepInput(NamedTuple):
     idle: frozenset[TopicPartition]
     watermark_limit_ms: int | None
     derived_offsets: dict[TopicPartition, int]
+    preceding_offsets: PartitionOffsets
 
 
 def gather(reader: ChunkReader, step_bytes: int, wait_s: float = _POLL_S) -> TopicChunks:
@@ -126,6 +129,7 @@ class QueryInputs:
         self._barrier: InputBarrier | None = None
         """Over all inputs. When it has passed, the watermark may rise and the query's readers get its progress."""
         self._passed: InputBarrier | None = None
+        self._precedence = TablePrecedence(plan, self._set_stream_barrier)
         self._time = SettledTime(limits.idle_s)
         self._read_s = time.monotonic()
         self._idle_limit_ms = self._writers_limit_ms = self._barrier_settled_ms = NO_TIME
@@ -158,7 +162,8 @@ class QueryInputs:
         if any(topic in self._timed for topic, _ in self._idle):
             limits_ms.append(self._idle_limit_ms)
         limit_ms = min(limits_ms, default=None)
-        return StepInput(chunks, dict(self._offsets), self._idle, limit_ms, dict(self._derived_offsets))
+        preceding = self._precedence.advance(self._offsets)
+        return StepInput(chunks, dict(self._offsets), self._idle, limit_ms, dict(self._derived_offsets), preceding)
 
     def finish(self, watermark_ms: int | None, highest_ms: int) -> None:
         """The input that was handed out is committed, and has led to this watermark and highest stream time."""
@@ -217,6 +222,9 @@ class QueryInputs:
                 ends |= list_offsets(self._cluster, wanted, topic not in written, self._deadline())
             barrier.ends = ends
         return all(offsets.get(partition, 0) >= end for partition, end in barrier.ends.items())
+
+    def _set_stream_barrier(self) -> Callable[[PartitionOffsets], bool]:
+        return partial(self._has_passed, InputBarrier(self._chains, self._query.id, self._timed))
 
     def _follow_barrier(self, now_s: float, *, has_writers: bool) -> None:
         if self._barrier is None:

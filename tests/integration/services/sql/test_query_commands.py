@@ -142,6 +142,14 @@ def test_a_watermark_far_ahead_of_the_clock_is_a_warning_for_windows(operator) -
     assert f"logctl sql query restart {query_id} --from latest" in cause["hint"]
 
 
+def test_describe_gives_the_remedy_for_late_records(operator) -> None:
+    operator.apply(ORDERS, TOTALS.replace("GROUP BY", "WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY"))
+    for late in (0, 3):
+        operator.report("TOTALS", "running", late=late)
+        text = operator.run("sql", "query", "describe", "totals").out
+        assert ("--idle-after" in text, "longer GRACE PERIOD" in text) == (late > 0, late > 0)
+
+
 def test_without_the_right_to_read_definitions_topics_still_answer(operator) -> None:
     operator.produce("orders", order("a", 1))
     operator.apply(ORDERS, TOTALS)

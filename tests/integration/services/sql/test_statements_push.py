@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 from support.clients.sql_statements import ORDERS, SqlOperator, order
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
@@ -73,6 +73,22 @@ def test_a_stream_is_joined_with_all_rows_of_the_table(operator, monkeypatch) ->
         operator.produce("orders", order("a", 1), order("b", 1))
         assert take(answer, 2) == [("a", "city of a"), ("b", None)]
         assert any("1 record had no join partner" in notice for notice in answer.notices)
+
+
+def test_a_new_record_meets_the_current_row_whatever_its_time(operator) -> None:
+    dated = ORDERS.replace("STREAM orders", "STREAM dated").replace("INT) WITH (", "BIGINT) WITH (TIMESTAMP='amount', ")
+    operator.apply(dated)
+    operator.run("topic", "alter", "customers", "--config", "cleanup.policy=delete", "-y")  # allows null keys
+    operator.produce("customers", 'a|{"city": "Oslo"}')
+    join = "SELECT o.customer, city FROM dated o JOIN customers c ON o.customer = c.id EMIT CHANGES"
+    with pushed(operator, join) as answer:
+        batches = answer.batches()
+        operator.produce("customers", 'a|{"city": "Rome"}')
+        operator.run("record", "produce", "customers", stdin='{"city": "without a key"}\n')
+        wait_until(lambda: next(batches) or "1 keyless record left out" in "".join(answer.notices), "the table")
+        operator.produce("orders", order("a", 1))
+        settles(lambda: next(batches), [("a", "Rome")])
+        assert "calculation" not in "".join(answer.notices)
 
 
 def test_a_join_of_tables_knows_the_earlier_rows_of_both_without_showing_them(operator) -> None:

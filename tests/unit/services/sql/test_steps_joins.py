@@ -75,6 +75,28 @@ def test_record_out_of_order_meets_the_version_of_its_partitions_time(start):
     assert (query.last.unmatched, query.last.late) == (1, 0)
 
 
+def test_live_record_meets_the_current_row_whatever_its_time(start):
+    query, keys = start(LOOKUP.format("LEFT")), ("updated", "deleted", "back")
+    query.catch_up(*(row("x", 10, 1, key) for key in keys), row("x", 20, None, "back"))
+    query.catch_up(row("x", 90, 2, "updated"), row("x", 90, None, "deleted"), row("x", 90, 3, "back"))
+    assert query.rows(*(row("a", 30, 7, key) for key in keys)) == [(7, 2), (7, None), (7, 3)]
+    assert query.pipeline.state_rows() == 3
+
+
+def test_table_records_from_the_preceding_offsets_on_are_ordered_by_time(start):
+    query = start(LOOKUP.format(""))
+    query.step([row("x", 10, 1), row("x", 20, 2), row("x", 30, 3)], preceding_offsets={("x", 0): 2})
+    assert query.rows(row("a", 15, 7), row("a", 25, 8), row("a", 35, 9)) == [(7, 2), (8, 2), (9, 3)]
+
+
+def test_unmatched_rows_of_a_backlog_meet_the_versions_of_their_time(start):
+    query = start("SELECT a.v, x.v FROM a LEFT JOIN b WITHIN 1 SECOND ON a.k = b.k JOIN x ON a.k = x.k EMIT CHANGES")
+    query.catch_up(row("x", 10, 1), row("x", 20, 2), row("x", 90, 3), row("a", 15, 7), row("a", 25, 8))
+    query.step(idle=query.partitions)
+    assert query.pipeline.rows() == [(7, 1), (8, 2)]
+    assert one_by_one(query, row("a", 30, 9)) == [(9, 3)]
+
+
 @pytest.mark.parametrize("is_removed", [False, True])
 def test_day_old_tombstone_counts_as_removed_whether_or_not_a_step_removed_it(start, is_removed):
     query = start(LOOKUP.format(""))
@@ -86,7 +108,7 @@ def test_day_old_tombstone_counts_as_removed_whether_or_not_a_step_removed_it(st
 def test_as_of_join_meets_only_the_version_of_each_rowtime(start, kind, version):
     rules = QueryRules(version)
     query = start(LOOKUP.format(kind), rules)
-    query.rows(row("x", 10, 1), row("x", 20, 2), row("x", 30, None))
+    query.catch_up(row("x", 10, 1), row("x", 20, 2), row("x", 30, None))
     records = [row("a", time_ms, time_ms) for time_ms in (9, 10, 29, 30, 19)]
     assert query.rows(*records) == [(9, None), (10, 1), (29, 2), (30, None), (19, 1)]
     assert query.last.unmatched == 2

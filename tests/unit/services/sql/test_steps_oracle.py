@@ -64,6 +64,17 @@ def test_neither_step_size_nor_a_takeover_changes_result_or_counts(name, tmp_pat
     assert len(all_counts) == 1
 
 
+@pytest.mark.parametrize("name", ["table_join", "as_of_join"])
+def test_table_records_that_precede_the_stream_count_also_after_a_takeover(name, tmp_path):
+    case, events, preceding = CASES[name], events_of(name, seed=5, count=300), 40
+    assert {event.topic for event in events[: preceding + 10]} == {"customers"}
+    query = start(name, tmp_path, LoggedQuery)
+    query.catch_up(*events[:preceding])
+    records, _ = run(query, divide(events[preceding:], 2, seed=5), takeover_step=0)
+    assert case.result(records) == case.expected(events, preceding)
+    assert (case.result(records) == case.expected(events)) == (name == "as_of_join")
+
+
 @pytest.mark.slow
 def test_former_join_of_streams_keeps_its_result(tmp_path):
     case, events = FORMER_STREAM_JOIN, events_of("full_stream_join", seed=2, count=300)

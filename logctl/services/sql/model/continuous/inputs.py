@@ -85,14 +85,14 @@ class QueryInput:
         return LoadedInput(records, rows, unreadable.count, first)
 
     def _query(self, times_ms: dict[int, int], watermark_ms: int, derived_offsets: dict[int, int]) -> str:
-        before = f"{_by_partition(times_ms)}[ROWPARTITION]"
+        before = f"{by_partition(times_ms)}[ROWPARTITION]"
         running = "max(ROWTIME) OVER (PARTITION BY ROWPARTITION ORDER BY ROWOFFSET ROWS UNBOUNDED PRECEDING)"
         columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
         if self.relation.kind == "TABLE":
             columns.append(f"{_struct(self._key_fields)} AS _key")
         arrival = f"greatest(_order.t, {watermark_ms})"
         if derived_offsets:
-            is_derived = f"_order.o >= {_by_partition(derived_offsets)}[_order.p]"
+            is_derived = f"_order.o >= {by_partition(derived_offsets)}[_order.p]"
             arrival = f"CASE WHEN {is_derived} THEN {watermark_ms} ELSE {arrival} END"
         return f"SELECT *, {arrival} AS _arrival_ms FROM {self._decoded(*columns)}"
 
@@ -101,7 +101,8 @@ class QueryInput:
         return f"(SELECT {', '.join(columns)} FROM step_decoded_{self.side} AS decoded WHERE {self._condition})"
 
 
-def _by_partition(numbers: dict[int, int]) -> str:
+def by_partition(numbers: dict[int, int]) -> str:
+    """Return the SQL of a map with a number for each partition."""
     return f"MAP({list(numbers)}::INTEGER[], {list(numbers.values())}::BIGINT[])"
 
 

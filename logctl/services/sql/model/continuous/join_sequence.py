@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from logctl.services.sql.model.continuous.event_time import NO_TIME
 from logctl.services.sql.model.continuous.inputs import ORDER_TYPE, QueryInput
 from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinStage, JoinTime, either_side
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, StreamJoin
 from logctl.services.sql.model.continuous.step_tables import StepTables, converted
 from logctl.services.sql.model.continuous.stream_join import FormerWindowedJoin, WindowedJoin
 from logctl.services.sql.model.continuous.table_join import TableJoin
+from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets
 from logctl.services.sql.model.continuous.table_table_join import TableTableJoin
 
 
@@ -38,6 +40,9 @@ class JoinSequence:
             join.kind != "INNER" or not join.drops_expired for join in plan.joins
         )
         self.delay_ms = sum(join.delay_ms for join in plan.joins)
+        self._holds_rows = any(join.right.kind == "STREAM" and join.kind != "INNER" for join in plan.joins[:-1])
+        self._postponed: list[tuple[int, PartitionOffsets]] = []
+        """The oldest and the newest offsets that `forget_replaced` has not applied, with their highest stream time."""
 
     def step(self, has_rows: Sequence[bool], time: JoinTime) -> str | None:
         """Return a table or subquery with the joined rows, if there can be any. `has_rows`: for each input."""
@@ -47,6 +52,19 @@ class JoinSequence:
         if rows is None or not self.delay_ms:
             return rows
         return f"(SELECT * REPLACE (_arrival_ms - {self.delay_ms} AS _arrival_ms) FROM {rows})"
+
+    def forget_replaced(self, preceding_offsets: PartitionOffsets, highest_ms: int, released_ms: int) -> None:
+        """After each step, remove the versions that the tables' records before these offsets have replaced.
+
+        An earlier outer join of streams may still hold the unmatched rows that arrived after `released_ms`. These rows
+        need the versions of their time, so the removal waits for them."""
+        if preceding_offsets:
+            self._postponed[1:] = [(highest_ms if self._holds_rows else NO_TIME, preceding_offsets)]
+        while self._postponed and self._postponed[0][0] <= max(released_ms, NO_TIME):
+            _, offsets = self._postponed.pop(0)
+            for stage in self._stages:
+                if isinstance(stage, TableJoin):
+                    stage.forget_replaced(offsets)
 
 
 def _with_comparable_keys(tables: StepTables, join: StreamJoin, left: JoinOperand, right: JoinOperand) -> StreamJoin:

@@ -127,7 +127,10 @@ class KeyedState:
         return self._move(f"_expires_ms <= {time_ms}", into)
 
     def remove_expired(self, time_ms: int) -> None:
-        removal = f"DELETE FROM {self._name} WHERE _expires_ms <= {time_ms}"
+        self.remove(f"_expires_ms <= {time_ms}")
+
+    def remove(self, condition: str) -> None:
+        removal = f"DELETE FROM {self._name} WHERE {condition}"
         if self._changes.removed_ids is None:
             self.estimated_rows -= self._tables.row(removal)[0]
         else:

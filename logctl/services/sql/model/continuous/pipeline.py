@@ -18,6 +18,7 @@ from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.continuous.projection import RowProjection
 from logctl.services.sql.model.continuous.sessions import SessionAggregation
 from logctl.services.sql.model.continuous.step_tables import StepTables
+from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import RecordChunk
 from logctl.wire.records import NewRecord
@@ -35,7 +36,8 @@ class ResultChange(NamedTuple):
 class StepResult(NamedTuple):
     """The counts are those of one step. `watermark_ms`: None until every partition has a stream time or is idle.
     `highest_ms`: the highest stream time of the inputs that move the watermark. `unmatched`: the records of streams
-    for which a join has found no partner; None if the query has no join that counts them."""
+    for which a join has found no partner; None if the query has no join that counts them. `keyless`: the
+    records of tables that have no key, which are among the `failed_rows`."""
 
     records_read: int = 0
     late: int = 0
@@ -45,6 +47,7 @@ class StepResult(NamedTuple):
     first_unreadable: FirstUnreadable | None = None
     highest_ms: int = NO_TIME
     unmatched: int | None = None
+    keyless: int = 0
 
 
 class QueryPipeline:
@@ -82,12 +85,15 @@ class QueryPipeline:
         idle: Collection[tuple[str, int]] = (),
         *,
         watermark_limit_ms: int | None = None,
-        derived_offsets: Mapping[tuple[str, int], int] | None = None,
+        derived_offsets: PartitionOffsets | None = None,
+        preceding_offsets: PartitionOffsets | None = None,
     ) -> StepResult:
         """`chunks`: the new records by topic. `partitions`: (topic, partition) of all inputs. `idle`: the partitions
         that shall not hold the watermark back. `watermark_limit_ms`: the watermark does not rise above this time.
         `derived_offsets`: queries have written a partition from this offset on, so the order of these records makes
         none of them late. The caller limits the watermark by the progress of those queries.
+        `preceding_offsets`: the joined tables' records before these offsets were there before the streams' records of
+        all later steps were written (see `TablePrecedence`).
 
         To rebuild the state, replay the records with the committed watermark as the limit (-1 if there was none), call
         only those partitions idle that have been replayed to their end, and then call `restore_watermark`."""
@@ -99,6 +105,8 @@ class QueryPipeline:
             reached_ms = min(reached_ms, watermark_limit_ms)
         is_quiet = all(topic not in self._timed_topics.values() for topic, _ in set(partitions).difference(idle))
         self._run_stages([item.rows > 0 for item in loaded], time, reached_ms, is_quiet=is_quiet)
+        highest_ms = time.highest_ms(self._timed_topics)
+        self._joins.forget_replaced(preceding_offsets or {}, highest_ms, time.watermark_ms - (0 if is_quiet else 1))
         return StepResult(
             records_read=sum(item.records for item in loaded),
             late=self._tables.late,
@@ -106,8 +114,9 @@ class QueryPipeline:
             failed_rows=self._tables.failed_rows,
             watermark_ms=None if time.watermark_ms == NO_TIME else time.watermark_ms,
             first_unreadable=next((item.first_unreadable for item in loaded if item.first_unreadable), None),
-            highest_ms=time.highest_ms(self._timed_topics),
+            highest_ms=highest_ms,
             unmatched=self._tables.unmatched if self._joins.counts_unmatched else None,
+            keyless=sum(item.records - item.unreadable - item.rows for item in loaded),
         )
 
     def restore_watermark(self, watermark_ms: int | None) -> None:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.services.sql.model.continuous.inputs import by_partition
 from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinTime
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
 from logctl.services.sql.model.continuous.plan import StreamJoin
 from logctl.services.sql.model.continuous.step_tables import StepTables, evaluate
+from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets
 
 DEFAULT_HISTORY_MS: Final = 24 * 3600 * 1000
 
@@ -16,8 +18,11 @@ class TableJoin:
     """A version is valid from the highest ROWTIME of its key so far, so the last record of a key is always the current
     version. The tombstone of a deleted row stays for `history_ms` behind the watermark.
 
-    A record meets the version of its arrival time, or the next version if the key had none by then. In an as-of join
-    it meets only the version of its ROWTIME, so replaced versions also stay for `history_ms`."""
+    A record meets the version of its arrival time, or the next version if the key has none that is as old. Once the
+    streams have caught up with a table's record, `forget_replaced` removes the version that this record has replaced.
+    So time orders a backlog, and a live record meets the current version.
+
+    In an as-of join a record meets only the version of its ROWTIME, so replaced versions stay for `history_ms`."""
 
     def __init__(self, tables: StepTables, join: StreamJoin, left: JoinOperand, right: JoinOperand) -> None:
         self._tables = tables
@@ -29,7 +34,8 @@ class TableJoin:
         keys = {"k": join.right_key.type}
         values = {**right.row_types, "_is_tombstone": "BOOLEAN", "_from_ms": "BIGINT", "_expires_ms": "BIGINT"}
         self._current = KeyedState(tables, f"state_table_rows{right.suffix}", keys, values)
-        self._history = KeyedState(tables, f"state_table_history{right.suffix}", keys, values)
+        replaced = values if join.is_as_of else values | {"_replaced_by": right.order_type}
+        self._history = KeyedState(tables, f"state_table_history{right.suffix}", keys, replaced)
         self.states = [self._current, self._history]
         self.order_type = left.order_type
 
@@ -43,6 +49,12 @@ class TableJoin:
             self._history.remove_expired(time.watermark_ms - (self._history_ms if self._join.is_as_of else 0))
         return None if left is None else self._joined
 
+    def forget_replaced(self, preceding_offsets: PartitionOffsets) -> None:
+        """Remove the versions that the table's records before these offsets have replaced."""
+        offsets = {number: at for (topic, number), at in preceding_offsets.items() if topic == self._join.right.topic}
+        if offsets and not self._join.is_as_of:
+            self._history.remove(f"_replaced_by.o < {by_partition(offsets)}[_replaced_by.p]")
+
     def _store_versions(self, rows: str) -> None:
         carried = [self._side, "_is_tombstone", "_time_ms", "_order"]
         self._tables.fill("step_table_changes", evaluate(rows, {"k": self._join.right_key}, carried))
@@ -51,7 +63,8 @@ class TableJoin:
         by_key = "PARTITION BY k ORDER BY _order NULLS FIRST"
         self._tables.fill(
             "step_versions",
-            f"""SELECT k, {self._side}, _is_tombstone, _from_ms, lead(_from_ms) OVER ({by_key}) AS _until_ms
+            f"""SELECT k, {self._side}, _is_tombstone, _from_ms, lead(_from_ms) OVER ({by_key}) AS _until_ms,
+                lead(_order) OVER ({by_key}) AS _replaced_by
             FROM (SELECT *, max(_time_ms) OVER ({by_key} ROWS UNBOUNDED PRECEDING) AS _from_ms FROM (
                 SELECT k, {", ".join(carried)} FROM step_table_changes WHERE k IS NOT NULL
                 UNION ALL SELECT k, {self._side}, _is_tombstone, _from_ms, NULL FROM step_replaced))""",
@@ -98,4 +111,5 @@ class TableJoin:
             return versions, False
         oldest_ms, newest_ms = self._tables.row("SELECT min(_as_of_ms), max(_as_of_ms) FROM step_earlier")
         condition = f"_expires_ms > {oldest_ms}" + (f" AND _from_ms <= {newest_ms}" if self._join.is_as_of else "")
-        return f"(FROM {versions} UNION ALL FROM {self._history.candidates('step_earlier', condition)})", True
+        replaced = self._history.candidates("step_earlier", condition)
+        return f"(FROM {versions} UNION ALL SELECT {self._current.columns} FROM {replaced})", True

@@ -31,8 +31,8 @@ class FormerRule(Enum):
     FRACTION_PRECISION = "A literal such as 0.5 is a DECIMAL(1, 1); in a new query it is a DECIMAL(2, 1)."
     FIELD_NAMES = "An unnamed struct->field has the field's name; a new query numbers a name that is taken, as in A_1."
     JOIN_AS_OF = (
-        "A record meets a table's row only as of its ROWTIME, as in an ASOF JOIN; in a new query it meets the row "
-        "as of its partition's time, or else the row's first version."
+        "A record meets a table's row only as of its ROWTIME, as in an ASOF JOIN; in a new query it meets the "
+        "current row, and in a backlog the row as of its partition's time, or else the row's first version."
     )
     JOIN_GRACE = (
         "A join of streams drops a record that is later than its range and grace period, and an outer join's default "
