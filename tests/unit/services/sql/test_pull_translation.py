@@ -142,9 +142,12 @@ def test_generated_expressions_have_the_same_values_and_types_in_both_forms(data
         ("SELECT list_transform(a, lambda e: e / 2), u->* FROM s1 WHERE n = 7", [([1, 0, None], None, None)]),
         ("SELECT EXPLODE(a) / 2 FROM s1 WHERE n = 7", [(1,), (0,), (None,)]),
         ("SELECT x::INT, TRY_CAST(x AS INT), main.log(100), upper(s) FROM s1 WHERE n = 7", [(99, 99, 2, "ID-42")]),
-        ("SELECT t + INTERVAL 1 HOUR, s || n FROM s1 WHERE n = 7", [(datetime(2026, 1, 31, 12), "id-427")]),
+        ("SELECT t + INTERVAL 1 HOUR, s || 7::STRING FROM s1 WHERE n = 7", [(datetime(2026, 1, 31, 12), "id-427")]),
         ("SELECT sum(b::INT), TRY_CAST('NaN' AS DOUBLE), uuid() IS NULL FROM s1", [(1, None, False)]),
         ("SELECT n / 2 FROM s1 WHERE n = 7 UNION SELECT 7 / 2 ORDER BY n / 2", [(3,)]),
+        ("SELECT n FROM s1 WHERE b AND (n IN (SELECT 7) OR n = ANY (SELECT 8))", [(7,)]),
+        (r"SELECT regexp_replace(s, '(4)', '$1\\1'), main.regexp_extract(s, '4') FROM s1 WHERE b", [(r"id-4\12", "4")]),
+        ("SELECT x::FLOAT NOT IN (1) FROM s1 WHERE n IS NULL", [(True,)]),
         ("SELECT count(*) FROM s1 WHERE NOT (t < now())", [(2,)]),
         ("SELECT CASE WHEN n < 0 THEN length(s::JSON) END FROM s1 WHERE n = 7", [(None,)]),
         (f"SELECT {' + '.join(['n / 2'] * 60)} FROM s1 WHERE n = 7", [(180,)]),
@@ -169,6 +172,12 @@ def test_a_join_keeps_its_hash_table_and_a_column_its_name(database):
     [
         ("regexp_replace(s, '[0-9]', '', 'g')", "REGEXP_REPLACE"),
         ("len(a)", "LEN"),
+        ("s || n", "||"),
+        ("to_json(s) NOT LIKE 'a'", "NOT LIKE"),
+        ("n NOT IN (SELECT 1)", "subquery"),
+        ("n IN (SELECT 1)", "subquery"),
+        ("n > ALL (SELECT 1)", "subquery"),
+        ("count(*) FILTER (n NOT IN (SELECT 1))", "subquery"),
         ("x::SMALLINT", "SMALLINT"),
         ("x::FLOAT::INT", "INTEGER"),
         ("COLUMNS('^N$') / 2", "COLUMNS"),
@@ -178,6 +187,25 @@ def test_a_join_keeps_its_hash_table_and_a_column_its_name(database):
 def test_a_name_of_ksql_with_the_meaning_of_duckdb_gets_a_notice(database, item, name):
     [notice] = pulled(database, f"SELECT {item} FROM s1 WHERE n = 7")[1]
     assert name in notice
+
+
+@pytest.mark.parametrize(
+    ("item", "spelling"),
+    [
+        ("regexp_extract(s, '[0-9]+')", "REGEXP_EXTRACT(pattern, text)"),
+        ("regexp_extract('id-42', '([0-9])', 1)", "REGEXP_EXTRACT(pattern, text)"),
+        ("ucase(regexp_extract_all(lower(s), 'id')[1])", "main.regexp_extract_all"),
+        (r"regexp_replace(s, '([0-9]+)', '<\1>')", "$1"),
+    ],
+)
+def test_a_call_in_the_form_of_duckdb_gets_a_notice_with_the_spelling_of_ksql(database, item, spelling):
+    [notice] = pulled(database, f"SELECT {item} FROM s1 WHERE n = 7")[1]
+    assert spelling in notice
+
+
+def test_a_negated_comparison_is_named_as_differing_from_a_query_of_topics(database):
+    assert list(PullTranslation(database, "FROM s1 WHERE n > 5").ksql_names) == []
+    assert list(PullTranslation(database, "FROM s1 WHERE NOT (n > 5)").ksql_names) == ["the operator NOT"]
 
 
 def test_a_failure_is_null_only_in_the_lenient_form(database):

@@ -22,7 +22,14 @@ from sqlglot import exp
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.adhoc.ksql_spelling import COMPARISONS, column_text, ksql_text, operands_of, operator_of
-from logctl.services.sql.model.adhoc.syntax_trees import SyntaxNode, expression_sql, parsed, select_of, tree_sql
+from logctl.services.sql.model.adhoc.syntax_trees import (
+    SyntaxNode,
+    expression_sql,
+    nodes_in,
+    parsed,
+    select_of,
+    tree_sql,
+)
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
@@ -45,7 +52,20 @@ _WIDER_TYPES: Final = {
 }
 """HUGEINT is the type of DuckDB's sums, which are BIGINT in KSQL."""
 _KSQL_FAMILIES: Final = frozenset({*types.SIMPLE_TYPES.values(), "DECIMAL", "ARRAY", "MAP", "STRUCT", types.NULL_TYPE})
-_PREDICATES: Final = frozenset({*COMPARISONS, "COMPARE_BETWEEN", "COMPARE_IN"})
+_PREDICATES: Final = frozenset({*COMPARISONS, "COMPARE_BETWEEN", "COMPARE_IN", "~~", "LIKE_ESCAPE"})
+_CLASHING_OPERATORS: Final = {
+    "/": "/",
+    "||": "||",
+    "!~~": "NOT LIKE",
+    "NOT_LIKE_ESCAPE": "NOT LIKE",
+    "COMPARE_NOT_IN": "NOT IN",
+    "OPERATOR_NOT": "NOT",
+}
+"""KSQL divides integers in another way, and has other results for NULL. A false comparison differs from NULL in a
+condition only where it is negated."""
+_CONDITIONS: Final = ("where_clause", "having", "qualify", "condition", "filter")
+_REGEX_SIGNS: Final = re.compile(r"[][\\()*+?|^$]")
+_DUCKDB_GROUP: Final = re.compile(r"(?<!\\)(?:\\\\)*\\([0-9])")
 _COMMON_AGGREGATES: Final = ("COUNT", "SUM", "AVG", "MIN", "MAX")
 _ZERO_FOR_NULL: Final = f'list_transform(["{_OPERAND}0"], lambda _v: coalesce(_v, try(cast_to_type(0, _v))))[1]'
 _INTEGER_TYPE: Final = re.compile(r"[A-Z]*INT(EGER|\d*)")
@@ -125,6 +145,7 @@ class PullTranslation:
             return
         try:
             self._resolve()
+            self.notices |= dict.fromkeys(_subquery_notices(self._tree))
         except RecursionError:
             raise UsageError("the SELECT is nested too deeply", "move subqueries into a WITH clause") from None
 
@@ -295,7 +316,9 @@ class PullTranslation:
             except UsageError as error:
                 self._leave_to_duckdb(node, place, error)
                 continue
-            self.ksql_names |= dict.fromkeys(filter(None, map(_clashing_name, self._parts(node, place))))
+            parts = list(self._parts(node, place))
+            self.ksql_names |= dict.fromkeys(filter(None, map(_clashing_name, parts)))
+            self.notices |= dict.fromkeys(filter(None, map(_duckdb_form_notice, parts)))
         return None
 
     def _is_ksql(self, node: SyntaxNode) -> bool:
@@ -384,9 +407,34 @@ def _reason(error: UsageError) -> str:
 def _clashing_name(node: SyntaxNode) -> str:
     """Return the name of an operation that may differ between KSQL and DuckDB; otherwise an empty text."""
     name = operator_of(node).upper()
-    if name == "/":
-        return "the operator /"
+    if name in _CLASHING_OPERATORS:
+        return f"the operator {_CLASHING_OPERATORS[name]}"
     return "CAST" if node["class"] == "CAST" else name if name in FUNCTIONS else ""
+
+
+def _duckdb_form_notice(call: SyntaxNode) -> str:
+    """Return a notice if KSQL takes a call that seems to be written for DuckDB; otherwise an empty text."""
+    name, texts = operator_of(call).upper(), [operand.get("literal", {}).get("text") for operand in operands_of(call)]
+    advice = f"or main.{name.lower()}(...) for DuckDB's function"
+    if name in ("REGEXP_EXTRACT", "REGEXP_EXTRACT_ALL") and texts[1] is not None:
+        is_swapped = texts[0] is None or (_REGEX_SIGNS.search(texts[1]) and not _REGEX_SIGNS.search(texts[0]))
+        if is_swapped:
+            return f"{name} is KSQL's here, and takes the pattern first: write {name}(pattern, text), {advice}"
+    if name == "REGEXP_REPLACE" and (group := _DUCKDB_GROUP.search(texts[2] or "")):
+        return f"{name} is KSQL's here, where \\{group[1]} is a digit: write ${group[1]} for the group, {advice}"
+    return ""
+
+
+def _subquery_notices(tree: SyntaxNode) -> Iterator[str]:
+    """Yield a notice for each comparison with the rows of a subquery, except where NULL has the effect of false."""
+    nodes = list(nodes_in(tree))
+    terms = [node[key] for node in nodes for key in _CONDITIONS if node.get(key)]
+    for term in terms:
+        terms += term["children"] if term.get("class") == "CONJUNCTION" else ()
+    conditions = set(map(id, terms))
+    for node in nodes:
+        if node.get("subquery_type") == "ANY" and id(node) not in conditions:
+            yield "IN, ANY or ALL with a subquery has DuckDB's meaning here: a comparison with NULL is NULL, not false"
 
 
 def _group_expressions(select: SyntaxNode) -> list[SyntaxNode]:
