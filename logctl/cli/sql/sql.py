@@ -47,7 +47,7 @@ _Strict = Annotated[
     typer.Option(
         "--strict",
         help="Fail the query at a record that cannot be decoded or a calculation that fails, and if a stream or table "
-        "may be out of date because its query is behind or does not run. Default: the query continues, with a notice.",
+        "may be out of date because its query is behind or has failed. Default: the query continues, with a notice.",
     ),
 ]
 _FromBeginning = Annotated[

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -23,6 +23,7 @@ from logctl.client.read_errors import OffsetsGone
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
+from logctl.services.sql.admin.declared_names import DeclaredNames
 from logctl.services.sql.admin.pull_attempts import ROW_FAILURES, PullAttempts, with_common_conditions
 from logctl.services.sql.admin.topic_source import AdhocSource, ColumnsChanged, TopicSource
 from logctl.services.sql.model.adhoc.added_functions import function_definitions
@@ -32,11 +33,9 @@ from logctl.services.sql.model.adhoc.streamed_query import run_streamed
 from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.time_offsets import with_offsets
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
-from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.continuous.plan import SqlColumn
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
-
-DeclaredRelations = Callable[[str], SqlRelation | None]
 
 _RESULT: Final = quote_name("the result")
 _BATCH_ROWS: Final = 2048
@@ -55,8 +54,8 @@ _PARQUET_TYPES: Final = {"HUGEINT": "DECIMAL(38,0)", "UHUGEINT": "DECIMAL(38,0)"
 """DuckDB would write these integers as doubles. Parquet's intervals have no microseconds and no sign."""
 
 
-def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRelations = lambda name: None) -> SqlAnswer:
-    """Returns when the topics have been read. `declared` gets each name in FROM as it was written.
+def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredNames | None = None) -> SqlAnswer:
+    """Returns when the topics have been read. Without `declared`, each name in FROM is a topic.
 
     Raises UsageError for a mistake in the query, OperationFailed, Cancelled, and the errors of the cluster."""
     with ExitStack() as resources:
@@ -111,13 +110,13 @@ def _open(options: SqlOptions, partial_file: Path | None, resources: ExitStack) 
 
 
 def _sources(
-    reads: AdhocReads, database: duckdb.DuckDBPyConnection, syntax: AdhocSyntax, declared: DeclaredRelations
+    reads: AdhocReads, database: duckdb.DuckDBPyConnection, syntax: AdhocSyntax, declared: DeclaredNames | None
 ) -> dict[int, AdhocSource]:
     """By `TableReference.start`. Files are left to DuckDB."""
     sources: dict[int, AdhocSource] = {}
     fields: dict[str, TopicFields] = {}
     named = (table for table in syntax.tables if not (table.function or syntax.is_string(table)))
-    relations = {table.start: declared(table.name) for table in named}
+    relations = {table.start: declared.find_input(table.name) for table in named} if declared else {}
     for table in syntax.tables:
         if syntax.is_string(table) and not table.function:
             if not {table.name, os.path.abspath(table.name)} & set(reads.options.allowed_files):
@@ -127,10 +126,11 @@ def _sources(
                 )
             continue
         table = with_common_conditions(table) if any(relations.values()) else table
-        if (relation := relations.get(table.start)) is not None:
+        if declared and (relation := relations.get(table.start)) is not None:
             from logctl.services.sql.admin.declared_source import DeclaredSource
 
-            sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax)
+            hashed_partitions = declared.hashed_partitions(relation)
+            sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax, hashed_partitions)
             continue
         topic = reads.find_topic(table.name)
         shared = fields.setdefault(topic, TopicFields(topic, syntax.names, syntax.needs_all_columns))

@@ -26,7 +26,7 @@ from logctl.services.sql.admin.definition_plans import (
 from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
 from logctl.services.sql.admin.new_queries import QueryStart
-from logctl.services.sql.admin.query_positions import committed_offsets
+from logctl.services.sql.admin.query_positions import committed_offsets, kept_sink_partitions
 from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, SqlDefinitions
@@ -158,7 +158,8 @@ class TerminateQueries(NamedTuple):
 
 
 class RestartQuery(NamedTuple):
-    """Replaces a query by a query with the same statement, a new id and no state."""
+    """Replaces a query by a query with the same statement, a new id and no state. A table's keys keep their
+    partitions."""
 
     word: str
     start: QueryStart
@@ -176,13 +177,15 @@ class RestartQuery(NamedTuple):
             raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
         refuse_author_without_rights(session.cluster, [old], session.deadline)
         self._refuse_running(session, old)
-        new_queries.existing_topic(session, old.sink.topic)
+        sink_topic = new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
         offsets = new_queries.start_offsets(session, old.inputs, topics, from_end=self.start == "latest")
         warnings = [_consequence(old, self.start)]
         if self.start == "committed":
             offsets, lost = _after_commits(session, old, topics, offsets)
             warnings += lost
+        sink_partitions, unknown = kept_sink_partitions(session.cluster, old, sink_topic, session.deadline)
+        warnings += unknown
         new = old._replace(
             id=new_queries.new_query_id(old.sink, old.is_insert),
             start_offsets=offsets,
@@ -190,6 +193,7 @@ class RestartQuery(NamedTuple):
             is_paused=False,
             flink_job_id=None,
             created_ms=now_ms(),
+            sink_partitions=sink_partitions,
         )
         edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
         apply_edit(deepcopy(definitions), edit)

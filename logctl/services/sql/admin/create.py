@@ -176,8 +176,12 @@ class _DefinitionDraft:
             self._keep(existing, statement, is_same=same is not None)
             return
         query = self._new_query(entry, plan)
-        self._commit(plan.sink, query)
+        is_planned = plan.sink.topic in self._new_topics
         self._prepare_sink(query, plan, statement.properties)
+        topic = None if is_planned else self._new_topics.get(plan.sink.topic)
+        if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
+            query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
+        self._commit(plan.sink, query)
 
     def _insert_into(self, entry: CreateStatement, statement: InsertSelect) -> None:
         find_relation(self._definitions, statement.name)

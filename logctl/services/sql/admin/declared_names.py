@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from logctl.common.errors import AccessDenied
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_rules import refuse_unreadable
+from logctl.services.sql.admin.definition_rules import label, refuse_unreadable
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, SqlDefinitions
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -50,9 +50,12 @@ class DeclaredNames:
         return None
 
     def find_input(self, name: str) -> SqlRelation | None:
-        """Find a name in FROM, and wait briefly for its writers. Raises as `find` and `WriterChecks.notices`."""
+        """Find a name in FROM, and wait briefly for its writers. Raises as `find` and `WriterChecks.notices`, and
+        OperationFailed if a strict query may read a table as a topic."""
         relation = self.find(name)
         if self._is_denied:
+            if self._options.strict:
+                self._refuse_compacted(name)
             self.notices[
                 f"{name} is read as a topic: streams and tables could not be looked up without the permission Read on "
                 f"topic {DEFINITIONS_TOPIC}; write topic(NAME) to read a topic without this notice"
@@ -62,9 +65,38 @@ class DeclaredNames:
         for query_id, reason in self._definitions.unreadable_queries.items():
             unknown = f"it is unknown whether query {query_id} writes to {relation.name} and is up to date"
             self.notices[f"{unknown}, because its definition cannot be read: {reason}"] = None
-        if any(query.sink.topic == relation.topic for query in self._definitions.queries.values()):
+        sources = [relation]
+        if self._writers_of(relation):
             from logctl.services.sql.admin.writer_checks import upstream_queries
 
             queries = upstream_queries(self._definitions, relation.topic)
             self.notices |= dict.fromkeys(self._writers.notices(relation, queries))
+            sources += [source for query in queries for source in query.inputs]
+        for source in sources:
+            if (writer := self._definitions.terminated_writers.get(source.name)) and not self._writers_of(source):
+                subject = label(relation) if source is relation else f"{label(source)}, upstream of {label(relation)},"
+                self.notices[f"{subject} gets no new results: its query {writer} was terminated"] = None
         return relation
+
+    def hashed_partitions(self, relation: SqlRelation) -> int:
+        """Return among how many partitions Kafka's hash has placed all keys of a table; 0 unless that is certain."""
+        writers = self._writers_of(relation)
+        is_certain = len(writers) == 1 and writers[0].sink == relation and writers[0].has_own_topic
+        return writers[0].sink_partitions if is_certain else 0
+
+    def _writers_of(self, relation: SqlRelation) -> list[QueryDefinition]:
+        return [query for query in self._definitions.queries.values() if query.sink.topic == relation.topic]
+
+    def _refuse_compacted(self, name: str) -> None:
+        """Without the definitions, compaction is the only sign of a table. Settings that are not readable show none."""
+        from logctl.client.admin.configs import topic_configs
+
+        spellings = dict.fromkeys((name, name.upper(), name.lower()))
+        described, _ = topic_configs(self._session.cluster, spellings, self._session.deadline, ["cleanup.policy"])
+        topic = next((spelling for spelling in spellings if spelling in described), name)
+        if any("compact" in (config.value or "") for config in described.get(topic, ())):
+            raise OperationFailed(
+                f"topic {topic} is compacted, so {name} may be a table, but streams and tables could not be looked up "
+                f"without the permission Read on topic {DEFINITIONS_TOPIC}",
+                "write topic(NAME) for every record of the topic, or latest(NAME) for the last record of each key",
+            )

@@ -39,7 +39,7 @@ _REGISTRY_FORMATS = {"AVRO", "PROTOBUF", "JSON_SR"}
 
 
 class DeclaredSource:
-    """A AdhocSource. `database`: a connection of its own."""
+    """A AdhocSource. `database`: a connection of its own. `hashed_partitions`: see `DeclaredNames`."""
 
     def __init__(
         self,
@@ -48,12 +48,15 @@ class DeclaredSource:
         table: TableReference,
         relation: SqlRelation,
         syntax: AdhocSyntax,
+        hashed_partitions: int,
     ) -> None:
         self._reads = reads
         self._database = database
         self._table = table
         self._relation = relation
         self._topic = reads.find_topic(relation.topic, in_any_case=False)
+        is_hashed = hashed_partitions == reads.partition_count(self._topic)
+        self._hashed_partitions = hashed_partitions if is_hashed else None
         uses_registry = not _REGISTRY_FORMATS.isdisjoint((relation.key_format, relation.value_format))
         mask = MASK if reads.has_masks else None
         self._decoder = RowDecoder(relation, reads.schemas if uses_registry else None, mask)
@@ -122,7 +125,7 @@ class DeclaredSource:
             self._relation,
             self._keys,
             self._spans,
-            reads.partition_count(self._topic),
+            self._hashed_partitions,
             lambda spans: (masked.chunk for masked in reads.chunks(spans, parts)),
         )
         return (MaskedChunk(chunk, None) for chunk in chunks)

@@ -88,8 +88,9 @@ def apply_edit(definitions: SqlDefinitions, edit: DefinitionEdit) -> list[Defini
 def _removals(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[DefinitionRecord]:
     for query_id in edit.terminated_queries:
         if query_id in definitions.queries or QUERY_PREFIX + query_id in definitions.unreadable:
+            retirement = retirement_record(query_id, definitions.queries.get(query_id))
             yield (QUERY_PREFIX + query_id).encode(), None
-            yield retirement_record(query_id)
+            yield retirement
         elif edit.new_queries:
             raise _stale(f"query {query_id} has been terminated")
     for relation in edit.dropped_relations:

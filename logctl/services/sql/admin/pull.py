@@ -1,9 +1,9 @@
 """Pull queries: KSQL's spellings in an ad-hoc query, and the records that a condition on the key leaves to be read.
 
-Any producer may choose partitions in its own way, and partitions may have been added. So the partition that Kafka's
-hash gives a key is trusted only if it holds the key and shows no key that belongs elsewhere; otherwise the other
-partitions are read too. That is enough for the latest value of a key. A stream and a windowed table also give a key's
-earlier records, which may be in any partition.
+A lookup must give the row that a scan gives, and any producer may choose partitions in its own way. So the partition
+that Kafka's hash gives a key is trusted only where a query of the SQL service places the keys, in a topic that was
+created for the query and has not grown. The other partitions are read even then if that partition lacks the key, or
+shows a key that belongs elsewhere. A stream and a windowed table are always read whole.
 """
 
 from __future__ import annotations
@@ -81,12 +81,13 @@ def chunks_with_keys(
     relation: SqlRelation,
     keys: set[bytes],
     spans: TopicSpans,
-    partition_count: int,
+    partition_count: int | None,
     read: Callable[[TopicSpans], Iterator[RecordChunk]],
 ) -> Iterator[RecordChunk]:
-    """At least the records of `spans` that the rows with these keys depend on."""
+    """At least the records of `spans` that the rows with these keys depend on. `partition_count`: None
+    unless the keys are known to be hashed among that many partitions."""
     unread = dict(spans)
-    if relation.kind == "TABLE" and not relation.is_windowed:
+    if partition_count and relation.kind == "TABLE" and not relation.is_windowed:
         numbers = {topic_partition(relation, key, partition_count) for key in keys}
         missing, is_hashed = set(keys), True
         for chunk in read({place: unread.pop(place) for place in spans if place[1] in numbers}):

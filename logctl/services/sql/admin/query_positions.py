@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from logctl.admin.changes.snapshot import topics_of
+from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import lag_of_groups
+from logctl.client.admin.offsets import stable_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
+from logctl.common.errors import Cancelled, LogctlError
 from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.wire.primitives import uuid_text
+
+_PATIENCE_S: Final = 5.0
 
 
 class QueryPosition(NamedTuple):
@@ -37,6 +43,34 @@ def committed_offsets(
     return {
         query.id: {place(name): offset for name, offset in offsets.get(query.group_id, {}).items()} for query in queries
     }
+
+
+def kept_sink_partitions(
+    cluster: Cluster, query: QueryDefinition, sink: Topic, deadline: Deadline
+) -> tuple[int, list[str]]:
+    """Return the `sink_partitions` for a query that replaces this query, and a warning if they are unknown. `sink`: the
+    result topic as it is now. The metadata of the group's first offset holds the checkpoint."""
+    if query.sink.kind != "TABLE" or query.engine != "logctl":
+        return 0, []
+    first = min(query.input_topics), 0
+    try:
+        cluster.refresh(deadline, query.input_topics)
+        offsets = stable_offsets(
+            cluster, query.group_id, [first], deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
+        )
+        checkpoint = json.loads(offsets[first].metadata)
+        is_same_topic = checkpoint["sink_id"] == uuid_text(sink.topic_id)
+        return int(checkpoint.get("sink_partitions", 0)) if is_same_topic else 0, []
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        reason = error.message
+    except (ValueError, TypeError, KeyError, RecursionError):
+        reason = f"group {query.group_id} has no checkpoint"
+    if query.sink_partitions or len(sink.partitions) == 1:
+        return query.sink_partitions, []
+    effect = f"if topic {query.sink.topic} has grown since the query began, keys move and their old rows stay"
+    return 0, [f"{effect}, because the partitions of the keys are unknown: {reason}"]
 
 
 def query_positions(

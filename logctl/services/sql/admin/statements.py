@@ -64,7 +64,7 @@ def _adhoc_answer(session: Session, text: str, options: SqlOptions, names: Decla
     from logctl.services.sql.admin.adhoc_query import ask
     from logctl.services.sql.admin.pull import in_duckdb_spelling
 
-    return ask(session, in_duckdb_spelling(text, names.find), options, names.find_input)
+    return ask(session, in_duckdb_spelling(text, names.find), options, names)
 
 
 def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAnswer:

@@ -7,7 +7,7 @@ each query's end offsets are taken after its own writers have reached theirs.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
@@ -45,6 +45,13 @@ def upstream_queries(definitions: SqlDefinitions, topic: str) -> list[QueryDefin
     return ordered
 
 
+class _WriterProblem(NamedTuple):
+    """`words`: the end of a sentence about a query. `is_complete`: the query has written the results of all records."""
+
+    words: str
+    is_complete: bool
+
+
 class WriterChecks:
     """The checks of one statement. Each query is examined once."""
 
@@ -53,11 +60,11 @@ class WriterChecks:
         self._options = options
         self._patience: Deadline | None = None
         self._derived_topics: set[str] = set()
-        self._problems: dict[str, str | None] = {}
+        self._problems: dict[str, _WriterProblem | None] = {}
 
     def notices(self, relation: SqlRelation, queries: Sequence[QueryDefinition]) -> list[str]:
-        """Return a notice for each of the upstream queries that holds results back. Call this before the relation's end
-        offsets are fixed. Raises OutdatedRelation for a strict query, and Cancelled."""
+        """Return a notice for each of the upstream queries that is behind or does not run. Call this before the
+        relation's end offsets are fixed. Raises OutdatedRelation if a strict query may lack results, and Cancelled."""
         self._derived_topics |= {query.sink.topic for query in queries if query.engine == "logctl"}
         unexamined = [query for query in queries if query.id not in self._problems]
         conditions = query_conditions(self._session.renewed(), unexamined)
@@ -66,15 +73,17 @@ class WriterChecks:
         for query in queries:
             if problem := self._problems[query.id]:
                 role = "its query" if query.sink.topic == relation.topic else "the upstream query"
-                notice = f"{relation.kind.lower()} {relation.name} may be out of date: {role} {query.id} {problem}"
+                effect = "may get no new results" if problem.is_complete else "may be out of date"
+                notice = f"{relation.kind.lower()} {relation.name} {effect}: {role} {query.id} {problem.words}"
                 advice = f"see `logctl sql query describe {query.id}`"
-                if self._options.strict:
+                if self._options.strict and not problem.is_complete:
                     raise OutdatedRelation(notice, advice)
                 notices.append(f"{notice}; {advice}")
         return notices
 
-    def _problem(self, query: QueryDefinition, condition: QueryCondition) -> str | None:
-        """Return the end of a sentence about the query, or None if the query is up to date."""
+    def _problem(self, query: QueryDefinition, condition: QueryCondition) -> _WriterProblem | None:
+        """Return None if the query runs and is up to date. The lag of a failed query proves nothing: one of its topics
+        may have been created again."""
         may_advance = condition.state in (*_ADVANCING, "unknown") and not query.is_paused
         try:
             lag = self._lag(query, waits=may_advance)
@@ -88,7 +97,8 @@ class WriterChecks:
         state = "paused" if query.is_paused and condition.state == "unknown" else condition.state
         words = {"failed": "has failed", "unknown": "is in an unknown state"}.get(state, f"is {state}")
         words = "is behind" if state == "running" and lag else words
-        return f"{words}{f' ({condition.problem})' if condition.problem else ''}, with {figure}"
+        reason = f" ({condition.problem})" if condition.problem else ""
+        return _WriterProblem(f"{words}{reason}, with {figure}", is_complete=lag == 0 and state != "failed")
 
     def _lag(self, query: QueryDefinition, *, waits: bool) -> int | None:
         """Return how many of the records that the inputs hold now are still unread after the wait."""

@@ -1,14 +1,15 @@
 """The streams, tables and continuous queries of a cluster, and their records in the definitions topic.
 
 A record's key is `relation:NAME` or `query:ID`, its value a JSON object with a `version`; a null value removes the
-definition. A record `retired:ID` keeps the id of a terminated query from being used again. Commands write the records,
-one statement in one transaction. The service only reads them.
+definition. A record `retired:ID` keeps the id of a terminated query from being used again, and names the relation
+that was created with the query. Commands write the records, one statement in one transaction. The service only reads.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
 
 from logctl.services.sql.model.continuous.plan import (
@@ -40,7 +41,10 @@ class QueryDefinition(NamedTuple):
     `inputs` and `sink` are the relations as they were when the query was created. `start_offsets`: for each input
     topic, the first offset of each partition; a partition that was added later starts at 0. `topic_ids`: the ids of
     the input topics, and for Flink of the sink's topic, as `uuid_text` writes them; a topic is missing on a cluster
-    without topic ids. `version`: of the record, and of the statement's meaning."""
+    without topic ids. `version`: of the record, and of the statement's meaning.
+
+    `sink_partitions`: how many partitions get the keys of a result table; 0 for all that its topic has at the query's
+    first step. `has_own_topic`: that topic was created for the table, so no key was placed in another way before."""
 
     id: str
     statement: str
@@ -53,6 +57,8 @@ class QueryDefinition(NamedTuple):
     flink_job_id: str | None = None
     created_ms: int = 0
     version: int = CURRENT_VERSION
+    sink_partitions: int = 0
+    has_own_topic: bool = False
 
     @property
     def group_id(self) -> str:
@@ -85,13 +91,15 @@ class QueryDefinition(NamedTuple):
 
 class SqlDefinitions:
     """The table of the definitions topic. `unreadable`: the reason for each key whose last record could not be read;
-    such a definition is in neither `relations` nor `queries`, but it has not been removed."""
+    such a definition is in neither `relations` nor `queries`, but it has not been removed. `terminated_writers`: by
+    a relation's name, the id of the terminated query that was created with the relation."""
 
     def __init__(self) -> None:
         self.relations: dict[str, SqlRelation] = {}
         self.queries: dict[str, QueryDefinition] = {}
         self.unreadable: dict[str, str] = {}
         self.retired_ids: set[str] = set()
+        self.terminated_writers: dict[str, str] = {}
 
     def apply(self, key: bytes | None, value: bytes | None) -> None:
         """Take the next record of the topic. A record with any other key is ignored."""
@@ -103,7 +111,7 @@ class SqlDefinitions:
             elif text.startswith(QUERY_PREFIX):
                 self._apply_query(text.removeprefix(QUERY_PREFIX), value)
             elif text.startswith(_RETIRED_PREFIX) and value is not None:
-                self.retired_ids.add(text.removeprefix(_RETIRED_PREFIX))
+                self._apply_retirement(text.removeprefix(_RETIRED_PREFIX), value)
         except KeyError as error:
             self.unreadable[text] = f"the field {error} is missing"
         except (ValueError, RecursionError) as error:
@@ -111,6 +119,7 @@ class SqlDefinitions:
 
     def _apply_relation(self, name: str, value: bytes | None) -> None:
         self.relations.pop(name, None)
+        self.terminated_writers.pop(name, None)
         if value is not None:
             relation = relation_from(_document(value))
             _check_name(relation.name, name)
@@ -122,6 +131,11 @@ class SqlDefinitions:
             query = query_from(_document(value))
             _check_name(query.id, query_id)
             self.queries[query_id] = query
+
+    def _apply_retirement(self, query_id: str, value: bytes) -> None:
+        self.retired_ids.add(query_id)
+        with suppress(KeyError, ValueError, RecursionError):  # the key alone retires the id
+            self.terminated_writers[_field(_document(value), "sink", str)] = query_id
 
     @property
     def unreadable_queries(self) -> dict[str, str]:
@@ -174,8 +188,10 @@ def query_record(query: QueryDefinition) -> tuple[bytes, bytes]:
     return (QUERY_PREFIX + query.id).encode(), record_value(query_document(query))
 
 
-def retirement_record(query_id: str) -> tuple[bytes, bytes]:
-    return (_RETIRED_PREFIX + query_id).encode(), record_value({})
+def retirement_record(query_id: str, query: QueryDefinition | None = None) -> tuple[bytes, bytes]:
+    """`query`: the definition, if it is readable."""
+    document = {} if query is None or query.is_insert else {"sink": query.sink.name}
+    return (_RETIRED_PREFIX + query_id).encode(), record_value(document)
 
 
 def record_value(document: Mapping[str, Any]) -> bytes:
@@ -262,6 +278,8 @@ def query_from(document: Any) -> QueryDefinition:
         _optional(document, "flink_job_id", str),
         _field(document, "created_ms", int),
         _optional(document, "version", int) or FIRST_VERSION,  # saved plans of version 1 lack the field
+        max(0, _optional(document, "sink_partitions", int) or 0),
+        _optional(document, "has_own_topic", bool) or False,
     )
 
 

@@ -170,7 +170,9 @@ class QueryRun:
         for partition, held in ranges(self._cluster, tables, True, self._deadline()).items():
             starts[partition] = max(starts[partition], held.first)
         progress = {partition: PartitionProgress(offset) for partition, offset in starts.items()}
-        self.checkpoint = QueryCheckpoint(progress, self._committer.sink_id(), new_token())
+        self.checkpoint = QueryCheckpoint(
+            progress, self._committer.sink_id(), new_token(), sink_partitions=self._query.sink_partitions
+        )
         store.discard()
         self._open_pipeline(store)
         store.save(self.checkpoint)

@@ -37,10 +37,15 @@ def operator(node, tmp_path_factory) -> SqlOperator:
 
 @pytest.fixture(scope="module")
 def fill(node, operator):
-    """Declares a relation over a new topic. A record is a key, a value for the column N, and maybe a partition."""
+    """Declares a relation over a new topic. A record is a key, a value for the column N, and maybe a partition.
+    `is_result`: the relation is the table of a query, whose results the records stand for."""
 
-    def filled(name: str, records, key: str = "k VARCHAR PRIMARY KEY", settings: str = "") -> None:
-        node.create_topic(name, partitions=PARTITIONS, configs={"retention.ms": "-1"})
+    def filled(name: str, records, key: str = "k VARCHAR PRIMARY KEY", settings: str = "", is_result=False) -> None:
+        if is_result:
+            filled(f"{name}_input", [], key, settings)
+            operator.apply(f"CREATE TABLE {name} WITH (KAFKA_TOPIC='{name}') AS SELECT * FROM {name}_input")
+        else:
+            node.create_topic(name, partitions=PARTITIONS, configs={"retention.ms": "-1"})
         producer = Producer({"bootstrap.servers": node.bootstrap_servers})
         for time_ms, (record_key, number, *chosen) in enumerate(records, 1):
             value = None if number is None else json.dumps({"n": number})
@@ -49,14 +54,16 @@ def fill(node, operator):
         assert producer.flush(60) == 0
         kind = "TABLE" if "PRIMARY" in key else "STREAM"
         properties = f"KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON'{settings}"
-        operator.apply(f"CREATE {kind} {name} ({key}, n INT) WITH ({properties})")
+        if not is_result:
+            operator.apply(f"CREATE {kind} {name} ({key}, n INT) WITH ({properties})")
 
     return filled
 
 
 @pytest.fixture(scope="module")
 def counts(fill) -> None:
-    fill("counts", [*((key, 1) for key in NAMES), (b"k1", 2), (b"k2", None)])
+    for name in ("counts", "results"):
+        fill(name, [*((key, 1) for key in NAMES), (b"k1", 2), (b"k2", None)], is_result=name == "results")
 
 
 def asked(operator: SqlOperator, text: str, **options) -> tuple[list[tuple], int]:
@@ -87,20 +94,33 @@ def records_beside(*keys: bytes) -> int:
     ],
 )
 def test_a_table_gives_current_rows_from_the_partitions_of_listed_keys(operator, counts, condition, rows, read):
-    found, records_read = asked(operator, f"SELECT * FROM counts WHERE {condition}")
-    assert found == rows
+    found, records_read = asked(operator, f"SELECT * FROM results WHERE {condition}")
+    assert found == rows == asked(operator, f"SELECT * FROM counts WHERE {condition}")[0]
     assert read in (records_read, None)
 
 
 def test_a_key_in_another_partition_is_found(operator, fill):
     elsewhere = (partition_for(b"k1", PARTITIONS) + 1) % PARTITIONS
-    fill("moved", [(b"k1", 1, elsewhere)])
+    fill("moved", [(b"k1", 1, elsewhere)], is_result=True)
     assert asked(operator, "SELECT n FROM moved WHERE k = 'k1'")[0] == [(1,)]
 
 
 def test_the_partition_of_a_key_is_not_trusted_beside_another_partitioner(operator, fill):
-    fill("mixed", [(b"k1", 1), *((key, 2, (partition_for(key, PARTITIONS) + 1) % PARTITIONS) for key in NAMES)])
+    shifted = [(key, 2, (partition_for(key, PARTITIONS) + 1) % PARTITIONS) for key in NAMES]
+    fill("mixed", [(b"k1", 1), *shifted], is_result=True)
     assert asked(operator, "SELECT n FROM mixed WHERE k = 'k1'")[0] == [(2,)]
+
+
+def test_a_lookup_equals_the_scan_where_the_placement_of_keys_is_unknown(operator, fill):
+    records = [(b"1", 1), (b"1", 2, (partition_for(b"1", PARTITIONS) + 1) % PARTITIONS)]
+    fill("declared", records, "k INT PRIMARY KEY", ", KEY_FORMAT='JSON'")
+    assert asked(operator, "SELECT n FROM declared WHERE k = 1")[0] == [(2,)]
+
+    key = next(key for key in NAMES if partition_for(key, PARTITIONS) != partition_for(key, PARTITIONS + 1))
+    fill("grown", [(key, 1)], is_result=True)
+    operator.run("topic", "alter", "grown", "--partitions", str(PARTITIONS + 1), "-y")
+    operator.sql(f"INSERT INTO grown VALUES ('{key.decode()}', 2)", "-y")
+    assert asked(operator, f"SELECT n FROM grown WHERE k = '{key.decode()}'")[0] == [(2,)]
 
 
 def test_a_stream_gives_the_records_of_a_key_from_all_partitions(operator, fill):
@@ -120,7 +140,7 @@ def test_a_windowed_table_gives_each_window_of_a_key(operator, fill):
 
 def test_a_key_of_several_columns_selects_its_partition(operator, fill):
     records = [(b'{"A":"x","B":%d}' % number, number) for number in range(20)]
-    fill("pairs", records, "a VARCHAR PRIMARY KEY, b BIGINT PRIMARY KEY", ", KEY_FORMAT='JSON'")
+    fill("pairs", records, "a VARCHAR PRIMARY KEY, b BIGINT PRIMARY KEY", ", KEY_FORMAT='JSON'", is_result=True)
     rows, read = asked(operator, "SELECT n FROM pairs WHERE a = 'x' AND b = 5")
     assert (rows, read < len(records)) == ([(5,)], True)
 

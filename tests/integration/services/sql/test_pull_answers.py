@@ -104,9 +104,31 @@ def test_an_answer_names_each_writer_that_holds_results_back(node, operator, mon
         operator.report("SUMS", state, problem="no right")
         [notice] = answer_to(operator, "SELECT * FROM sums a, sums b")[1]
         assert all(part in notice for part in (f"its query {writer}", state, "no right", "0 records"))
+    with operator.session() as session, pytest.raises(DeadlineExceeded, match=writer):
+        query_rows(session, "SELECT * FROM sums")
     operator.report("SUMS", "paused")
     operator.sql(f"PAUSE {writer}", "-y")
-    assert "is paused" in operator.sql("SELECT * FROM sums").err
+    assert "is paused" in operator.sql("SELECT * FROM sums", "--strict").err
+    with operator.session() as session:
+        assert query_rows(session, "SELECT count(*) AS n FROM sums") == [{"n": 0}]
+    operator.produce("KEPT", order("d", 4))
+    assert "1 record" in operator.sql("SELECT * FROM sums", "--strict", code=1).err
+
+
+def test_an_answer_names_a_terminated_writer(node, operator):
+    node.create_topic("taps", partitions=1)
+    columns = "(n INT) WITH (KAFKA_TOPIC='taps', VALUE_FORMAT='JSON')"
+    copies = ("CREATE STREAM near AS SELECT * FROM taps", "CREATE STREAM far AS SELECT * FROM near")
+    operator.apply(f"CREATE STREAM taps {columns}", *copies)
+    operator.run("query", "restart", "FAR", "--from", "earliest", "-y")
+    operator.report("FAR", "running")
+    writer = operator.query("NEAR").id
+    operator.sql(f"TERMINATE {writer}", "-y")
+    for name in ("near", "far"):
+        [notice] = answer_to(operator, f"SELECT * FROM {name}", strict=True)[1]
+        assert all(part in notice for part in (name.upper(), writer, "terminated"))
+    operator.sql(f"DROP STREAM far; DROP STREAM near; CREATE STREAM near {columns}", "-y")
+    assert answer_to(operator, "SELECT * FROM near")[1] == []
 
 
 def test_a_key_is_its_columns_whatever_its_schema_id_or_partition(node, operator):

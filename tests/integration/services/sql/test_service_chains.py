@@ -240,3 +240,24 @@ def test_a_key_of_a_table_stays_in_its_partition_when_the_topic_grows(topics: Sq
         partitions = topics.logctl("sql", f"SELECT DISTINCT _partition AS p FROM topic({table})", "-o", "json").json
         assert sorted(row["p"] for row in partitions["rows"]) == [0, 1]
         assert topics.logctl("sql", f"SELECT DISTINCT n FROM {table}", "-o", "json").json["rows"] == [{"N": 3}]
+
+
+@pytest.mark.parametrize("has_own_topic", [True, False])
+def test_a_key_of_a_table_stays_in_its_partition_after_a_restart(topics: SqlTopics, tmp_path: Path, has_own_topic):
+    keys, table = [f"k{number}" for number in range(12)], f"R{next(_numbers) + 1}"
+    if not has_own_topic:
+        topics.logctl("topic", "create", table, "--partitions", "2")
+    with ChainCase(topics, tmp_path, "CREATE TABLE R# AS SELECT id, COUNT(*) AS n FROM S# GROUP BY id;") as case:
+        assert case.queries[0].has_own_topic == has_own_topic
+        topics.produce(OracleEvent(f"S{case.number}", 0, ms(0), key, {"v": 0}) for key in keys)
+        run = case.open(0)
+        read(run, len(keys))
+        run.close()
+        topics.logctl("topic", "alter", table, "--partitions", "3")
+        topics.logctl("sql", "query", "restart", case.queries[0].id, "--from", "earliest", "-y")
+        with topics.cluster() as cluster:
+            case.queries = read_definitions(cluster, Deadline(PATIENCE_S)).writers_of(table)
+        read(case.open(0), len(keys))
+        wait_until(lambda: len(topics.records(table)) == 2 * len(keys), "all results", PATIENCE_S)
+        partitions = topics.logctl("sql", f"SELECT DISTINCT _partition AS p FROM topic({table})", "-o", "json").json
+        assert sorted(row["p"] for row in partitions["rows"]) == [0, 1]
