@@ -14,7 +14,7 @@ compiled once and kept on the class. Nothing is compiled at import.
 
 Conventions of the wire (KIP-482): a *flexible* version writes lengths as unsigned varints of length + 1 and ends each
 struct with tagged fields; an older version writes int16 or int32 lengths, -1 for null. Unknown tagged fields are
-skipped; a tagged field equal to its default is left out.
+skipped; a tagged field equal to its default is left out. A null struct is 0 in a tagged field, and -1 elsewhere.
 
 Values: integers are int, strings str, identifiers 16 raw bytes. `bytes` and `records` fields decode to slices of the
 input buffer (nothing is copied) and encode from anything with a length. Every field has a default, so a constructor
