@@ -263,7 +263,7 @@ class QueryRun:
         position = self._next_position()
         step = self._inputs.next_input()
         has_news = step.offsets != self.checkpoint.offsets or step.idle - self._idle or self._has_higher_limit(step)
-        if has_news or (position and position.snapshot):
+        if has_news or step.preceding_offsets or (position and position.snapshot):
             self._interval = Deadline(self._limits.interval_s)
             self._take_step(step, position)
         elif self._committer.is_renewal_due:
@@ -296,6 +296,7 @@ class QueryRun:
             step.idle,
             watermark_limit_ms=step.watermark_limit_ms,
             derived_offsets=step.derived_offsets,
+            preceding_offsets=step.preceding_offsets,
         )
         records = pipeline.records()
         if position is not None:

@@ -146,6 +146,32 @@ def test_a_stream_waits_for_all_queries_before_its_table(topics: SqlTopics, tmp_
         assert case.results() == [7, 7]
 
 
+@pytest.mark.parametrize("stream", ["S#", "D#"])
+def test_time_orders_a_backlog_and_a_live_record_meets_the_current_row(
+    topics: SqlTopics, tmp_path: Path, stream: str
+) -> None:
+    script = (
+        "CREATE TABLE T# (id VARCHAR PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='T#', VALUE_FORMAT='JSON', PARTITIONS=1); "
+        "CREATE STREAM D# AS SELECT * FROM S#; "
+        f"CREATE STREAM R# AS SELECT s.id, t.v AS n FROM {stream} s JOIN T# t ON s.id = t.id;"
+    )
+    with ChainCase(topics, tmp_path, script) as case:
+        case.send("S", [12, 22])
+        case.send("T", [10, 20])
+        copy, join = case.open_all()
+        read(join, 2)  # the writer of D lags
+        advance([copy, join], lambda: join.checkpoint.totals.written == 2)
+        case.send("T", [90])
+        advance([copy, join], lambda: join.checkpoint.totals.read == 5 and join._pipeline.state_rows() == 1)
+        join.close()
+        shutil.rmtree(tmp_path / case.queries[1].id)
+        case.send("S", [30, 102, 112])
+        case.send("T", [100, 110])
+        join = case.open(1)
+        advance([copy, join], lambda: join.checkpoint.totals.written == 5)
+        assert case.results() == [10, 20, 90, 100, 110]
+
+
 def test_a_join_of_streams_waits_for_the_writer_of_one_side(topics: SqlTopics, tmp_path: Path) -> None:
     script = (
         "CREATE STREAM D# AS SELECT * FROM S#; CREATE STREAM R# AS SELECT a.id, b.v AS n FROM S# a "

@@ -60,23 +60,25 @@ def create_queries(topics: SqlTopics) -> None:
 
 def check_result(topics: SqlTopics, name: str, events: list[OracleEvent]) -> None:
     case = CASES[name]
+    expected = case.expected(events, preceding=sum(event.topic == "customers" for event in events))
     read = [event for event in events if event.topic in case.topics]
     done = {"state": "running", "read": len(read), "unreadable": 0}
     if "WINDOW" in case.select or "WITHIN" in case.select:
         done["watermark_ms"] = max(event.time_ms for event in read if event.topic != "customers")
     if case.kind == "STREAM":  # a join's last unmatched rows may follow the last watermark
-        done["written"] = case.expected(events).total()
+        done["written"] = expected.total()
     status = topics.wait_for(topics.query(name), **done)
     if name == "table_join":
         assert status.unmatched == sum(event.topic == "orders" and bool(event.value) for event in read) - status.written
     wait_until(lambda: len(topics.records(name)) >= status.written, f"the markers of {name}", PATIENCE_S)
     records = topics.records(name)
-    assert (len(records), case.result(records)) == (status.written, case.expected(events)), name
+    assert (len(records), case.result(records)) == (status.written, expected), name
 
 
 def test_every_kind_of_query_equals_its_batch_result(tmp_path: Path) -> None:
     seed, rounds = int(os.environ.get("SQL_SEED", "1")), int(os.environ.get("SQL_ROUNDS", len(FAULTS)))
     rng, events = random.Random(seed), with_cards(random_events(seed, 130 * rounds), seed)
+    events.sort(key=lambda event: event.topic != "customers")
     table = [event for event in events if event.topic == "customers"]
     changing = [
         [event._replace(topic="accounts") for event in table],
@@ -87,6 +89,8 @@ def test_every_kind_of_query_equals_its_batch_result(tmp_path: Path) -> None:
         topics.produce(table)
         create_queries(topics)
         with SqlServiceProcess(tmp_path / "service", node.address, "--session-timeout", "2m", *NEVER_IDLE) as service:
+            for name in (name for name, case in CASES.items() if {"orders", "customers"} <= set(case.topics)):
+                topics.wait_for(topics.query(name), read=len(table))  # from now on these joins are live
             for number in range(rounds):
                 parts = [part[len(part) * number // rounds : len(part) * (number + 1) // rounds] for part in changing]
                 produce_and_wait(topics, [*parts[0], *parts[1]], rng)
