@@ -39,6 +39,12 @@ from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.admin.query_reads import UNASSIGNED, query_conditions
 from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights
 from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.admin.schema_checks import (
+    precision_warnings,
+    refuse_union_structs,
+    type_lookup,
+    with_input_precision,
+)
 from logctl.services.sql.admin.topic_settings import result_settings, retention_difference, topic_settings
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
@@ -99,6 +105,7 @@ class _DefinitionDraft:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._definitions = read_definitions(session.cluster, session.deadline)
+        self._latest_type = type_lookup(session)
         self._new_topics: dict[str, CreateTopic] = {}
         self._relations: list[SqlRelation] = []
         self._queries: list[QueryDefinition] = []
@@ -144,6 +151,7 @@ class _DefinitionDraft:
             return
         check_name(relation.topic)
         check_formats(relation)
+        refuse_union_structs(relation, self._latest_type)
         if not self._use_topic(relation, statement.properties):
             if statement.properties.partitions is None:
                 self._refuse_missing_topic(relation.topic)
@@ -175,6 +183,7 @@ class _DefinitionDraft:
             same = self._same_query(plan, entry.options, is_insert=False, is_tolerant=statement.if_not_exists)
             self._keep(existing, statement, is_same=same is not None)
             return
+        plan = with_input_precision(plan, self._latest_type)
         query = self._new_query(entry, plan)
         is_planned = plan.sink.topic in self._new_topics
         self._prepare_sink(query, plan, statement.properties)
@@ -301,6 +310,7 @@ class _DefinitionDraft:
             self._warnings.append(
                 f"{label(plan.source)} is read from its beginning: auto.offset.reset 'latest' applies only to streams"
             )
+        self._warnings += precision_warnings(plan, self._latest_type)
         query = QueryDefinition(
             new_queries.new_query_id(plan.sink, isinstance(entry.statement, InsertSelect)),
             entry.text,

@@ -106,7 +106,7 @@ class ChunkMasker:
             elif document is None:
                 rows[row] = MASKED_WHOLE
             else:
-                has_plain_json |= document == payload[_HEADER_BYTES:]  # JSON Schema
+                has_plain_json |= schemas.is_json_schema(int.from_bytes(payload[:_HEADER_BYTES]))
                 rows[row], places = self._with_schema(payload, document, rule)
                 if places:
                     paths.setdefault(int.from_bytes(payload[:_HEADER_BYTES]), set()).update(places)

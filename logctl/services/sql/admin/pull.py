@@ -26,6 +26,7 @@ from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.column_types import INTEGER_BITS
 from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
 from logctl.services.sql.model.ksql.pull_text import pull_query_text
+from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION
 from logctl.services.sql.model.ksql.script import lexemes
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
@@ -63,7 +64,9 @@ def wanted_keys(database: duckdb.DuckDBPyConnection, relation: SqlRelation, tabl
     names = ", ".join(quote_name(column.name) for column in relation.key_columns)
     database.execute(f"CREATE OR REPLACE TEMP VIEW wanted_keys ({names}, ROWTIME, _is_tombstone) AS VALUES {rows}")
     only_key = relation.without_value()._replace(window_size_ms=None, has_sessions=False)
-    return {record.key or b"" for record in RowEncoder(only_key, None).encode(database, "wanted_keys")}
+    # The versions spell some keys differently, and a topic may be older or newer than its declaration.
+    encoders = (RowEncoder(only_key._replace(version=version), None) for version in (FIRST_VERSION, CURRENT_VERSION))
+    return {record.key or b"" for encoder in encoders for record in encoder.encode(database, "wanted_keys")}
 
 
 def _values(database: duckdb.DuckDBPyConnection, column: SqlColumn, constants: list[SyntaxNode]) -> list[str]:

@@ -14,6 +14,7 @@ from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.schemas.protobuf.fields import is_repeated
 from logctl.services.registry.plugin import REGISTRY
+from logctl.services.sql.model.connect_decimals import decimal_reader
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 from logctl.services.sql.model.formats.column_types import ColumnType, row_type
 from logctl.services.sql.model.formats.json_rewriting import is_json
@@ -74,6 +75,8 @@ class _SchemaReader:
 
             documents = ProtobufDocuments(codec)
             self.to_json, self._messages = documents.to_json, documents.seen
+        elif with_numbers := decimal_reader(_root_type(registered), declared):
+            self.to_json = lambda payload: with_numbers(_json_text(payload))
 
     @cached_property
     def flat_avro(self) -> AvroType | None:
@@ -129,12 +132,21 @@ class _RegistrySchemas:
         return _FORMATS[latest.schema_type], as_columns(_root_type(latest), anonymous, DECLARED_TYPES)
 
     def declared_type(self, part: RecordPart) -> tuple[DataFormat, ColumnType] | None:
-        schema_id = part.options.schema_id
-        registered = self._latest(part.subject) if schema_id is None else self._registry().of_id(schema_id)
-        if registered is None:
+        if (registered := self._of_part(part)) is None:
             return None
         root = _root_type(registered, part.options.schema_name, as_connect=True)
         return _FORMATS[registered.schema_type], with_types(root, DECLARED_TYPES)
+
+    def latest_type(self, part: RecordPart) -> ColumnType | None:
+        registered = self._of_part(part)
+        return None if registered is None else _root_type(registered, part.options.schema_name, as_connect=True)
+
+    def _of_part(self, part: RecordPart) -> RegisteredCodec | None:
+        schema_id = part.options.schema_id
+        return self._latest(part.subject) if schema_id is None else self._registry().of_id(schema_id)
+
+    def is_json_schema(self, schema_id: int) -> bool:
+        return self._of_id(schema_id).schema_type == "JSON"
 
     def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
         if chunk.id_headers is None:
@@ -249,8 +261,13 @@ class _RegistrySchemas:
                 self._registry().register_id(part.subject, schema_id)  # Confluent's converters look for its version
             return named
         schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == part.format)
+        is_earlier = (
+            latest is not None and part.format == "JSON_SR" and _has_earlier_spelling(latest, part.name.title())
+        )
+        if is_earlier or (latest is not None and part.has_connect_times and _has_finer_times(latest)):
+            part = part.with_microseconds()  # the subject's consumers would misread another unit
         text = schema_text(part)
-        if latest is not None and part.format == "JSON_SR" and _has_earlier_spelling(latest, part.name.title()):
+        if is_earlier:
             text = json_schema_text(part.root_type, part.options.schema_name or part.name.title(), for_java=False)
         if latest and not _has_text(latest, text) and callable(encoder := _foreign_encoder(latest, part)):
             return encoder
@@ -325,6 +342,14 @@ def _options_misfit(registered: RegisteredCodec, part: RecordPart) -> str:
         return str(error)
     lossy = [field.name for field in message.fields if not (field.has_presence or is_repeated(field))]
     return f"its field {lossy[0]} cannot be null" if lossy and part.options.nullable else ""
+
+
+def _has_finer_times(registered: RegisteredCodec) -> bool:
+    """Return whether the schema has times in microseconds, or dates or times as text."""
+    if registered.schema_type == "PROTOBUF":
+        return False
+    is_text = registered.schema_type == "JSON"
+    return any(inner.has_microseconds or (is_text and inner.kind == "DATE") for inner in _root_type(registered).walk())
 
 
 def _has_earlier_spelling(registered: RegisteredCodec, name: str) -> bool:

@@ -254,6 +254,7 @@ def _options(document: Any) -> FormatOptions:
         _optional(document, "schema_name", str),
         _optional(document, "schema_id", int),
         document.get("nullable") and _choice(document, "nullable", NullableForm),
+        _optional(document, "keeps_microseconds", bool) or False,
     )
 
 

@@ -6,14 +6,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
-from datetime import datetime, timedelta
 from typing import Any, Final
 
 from logctl.common.files import exact_json
 from logctl.schemas.codecs.codec import DataMisfit, RegisteredCodec, shortened
-from logctl.services.sql.model.formats.column_types import ColumnType, row_type, with_map_entries
+from logctl.services.sql.model.formats.column_types import TEMPORAL, ColumnType, row_type, with_map_entries
 from logctl.services.sql.model.formats.rules import RecordPart
-from logctl.services.sql.model.row_schemas import avro_writer, has_map_entries
+from logctl.services.sql.model.row_schemas import avro_writer, connect_number, has_map_entries, own_type
 
 _MAY_BE_SLOW_OR_INEXACT: Final = re.compile(r"pattern|multipleOf|[rR]ef\"")
 _loads_keeping_digits: Final = json.JSONDecoder(parse_float=str).decode
@@ -22,22 +21,25 @@ _loads_keeping_digits: Final = json.JSONDecoder(parse_float=str).decode
 def own_payloads(registered: RegisteredCodec, part: RecordPart) -> Callable[[str], bytes]:
     """`registered` has the `schema_text` of the part."""
     header = b"\0" + registered.id.to_bytes(4)
-    row, root, is_unwrapped = row_type(part.columns), part.root_type, part.is_unwrapped
+    row, root, is_unwrapped = row_type(part.columns), own_type(part), part.is_unwrapped
     if registered.schema_type == "PROTOBUF" or root.kind == "BLOB":
         root = with_map_entries(root) if has_map_entries(part) else root
         return foreign_payloads(registered, part, root, is_unwrapped=is_unwrapped)
     if registered.schema_type == "AVRO" and is_unwrapped:
-        write_field = avro_writer(row.members[0])
+        write_field = avro_writer(root, part.cuts_microseconds)
         return lambda text: header + write_field(_not_null(_loads_keeping_digits(text)[row.names[0]]))
     if registered.schema_type == "AVRO":
-        write_row = avro_writer(row)
+        write_row = avro_writer(root, part.cuts_microseconds)
         return lambda text: header + write_row(_loads_keeping_digits(text))
+
+    has_numbers = part.has_connect_times and part.has_kind(*TEMPORAL)
 
     def json_payload(text: str) -> bytes:
         if '"NaN"' in text or 'Infinity"' in text:
             _refuse_not_finite(json.loads(text), row)
-        if is_unwrapped:
-            text = exact_json.compact(_not_null(exact_json.loads(text)[row.names[0]]))
+        if is_unwrapped or has_numbers:
+            value = _not_null(exact_json.loads(text)[row.names[0]]) if is_unwrapped else exact_json.loads(text)
+            text = exact_json.compact(_respelled(value, root, root, part.cuts_microseconds) if has_numbers else value)
         return header + text.encode()
 
     return json_payload
@@ -96,32 +98,22 @@ def protobuf_message(registered: RegisteredCodec, name: str | None) -> Any:
     return next(message for message in codec.message_types() if message.full_name == full_name)
 
 
-def _respelled(value: Any, ours: ColumnType, theirs: ColumnType) -> Any:
+def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, cuts_microseconds: bool = False) -> Any:
     if value is None:
         return None
     if not ours.is_nested:
-        return _connect_number(value, ours.kind) if theirs.has_connect_form else value
+        return connect_number(value, ours.kind, cuts_microseconds) if theirs.has_connect_form else value
     if ours.kind == "STRUCT":
         fields = {name.lower(): (name, member) for name, member in theirs.fields()}
         pairs = ((value[name], member, *fields[name.lower()]) for name, member in ours.fields())
-        items = {name: _respelled(item, member, other) for item, member, name, other in pairs}
+        items = {name: _respelled(item, member, other, cuts_microseconds) for item, member, name, other in pairs}
         kept = {name: item for name, item in items.items() if item is not None or name not in theirs.defaulted}
         return dict.fromkeys(theirs.null_filled) | kept
     members = (ours.members[0], theirs.members[0])
     if ours.kind == "ARRAY":
-        return [_respelled(item, *members) for item in value]
-    entries = {key: _respelled(item, *members) for key, item in value.items()}
+        return [_respelled(item, *members, cuts_microseconds) for item in value]
+    entries = {key: _respelled(item, *members, cuts_microseconds) for key, item in value.items()}
     return [{"key": key, "value": item} for key, item in entries.items()] if theirs.has_connect_form else entries
-
-
-def _connect_number(text: str, kind: str) -> int:
-    """Return the days since 1970, or the milliseconds since midnight or since 1970."""
-    moment = datetime.fromisoformat(f"1970-01-01T{text}" if kind == "TIME" else text.removesuffix("Z"))
-    unit = timedelta(days=1) if kind == "DATE" else timedelta(milliseconds=1)
-    number, rest = divmod(moment - datetime(1970, 1, 1), unit)
-    if rest:
-        raise ValueError(f"a {kind} has microseconds, but the schema holds only milliseconds")
-    return number
 
 
 def _protobuf_encoder(registered: RegisteredCodec, name: str | None) -> Callable[..., bytes]:

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from logctl.schemas.codecs.codec import zigzag
 from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE
-from logctl.services.sql.model.formats.column_types import ColumnType
+from logctl.services.sql.model.formats.column_types import ColumnType, with_connect_times
 from logctl.services.sql.model.formats.rules import RecordPart
-from logctl.services.sql.model.schema_columns import CONNECT_DECIMAL
+from logctl.services.sql.model.schema_columns import CONNECT_DECIMAL, CONNECT_TIMES
 
 _AVRO: Final = {
     "BOOLEAN": "boolean",
@@ -25,6 +25,15 @@ _AVRO: Final = {
     "DATE": {"type": "int", "logicalType": "date"},
     "TIME": {"type": "long", "logicalType": "time-micros"},
     "TIMESTAMP": {"type": "long", "logicalType": "timestamp-micros"},
+}
+_CONNECT_AVRO: Final = {
+    "DATE": _AVRO["DATE"],
+    "TIME": {"type": "int", "logicalType": "time-millis"},
+    "TIMESTAMP": {"type": "long", "logicalType": "timestamp-millis"},
+}
+_CONNECT_JSON_SCHEMA: Final = {
+    kind: {"type": "integer", "title": title, "connect.type": "int64" if kind == "TIMESTAMP" else "int32"}
+    for title, kind in CONNECT_TIMES.items()
 }
 _JSON_SCHEMA: Final[dict[str, dict[str, str]]] = {
     "BOOLEAN": {"type": "boolean"},
@@ -62,12 +71,14 @@ _WRAPPERS: Final = {
 }
 _EPOCH: Final = datetime(1970, 1, 1)
 _MICROSECOND: Final = timedelta(microseconds=1)
+_MILLISECOND: Final = timedelta(milliseconds=1)
+_DAY: Final = timedelta(days=1)
 _DOUBLE: Final = struct.Struct("<d")
 
 
 def schema_text(part: RecordPart) -> str:
     """Return the schema that logctl gives the part's columns."""
-    root, name = part.root_type, part.options.schema_name
+    root, name = own_type(part), part.options.schema_name
     if part.format == "AVRO":
         return json.dumps(_avro_type(root, name or f"logctl.{part.name.title()}", set() if name else None))
     if part.format == "JSON_SR":
@@ -77,6 +88,11 @@ def schema_text(part: RecordPart) -> str:
     message = _message(root, name, part, imports)
     head = ['syntax = "proto3";', *[f"package {package};"] * bool(package)]
     return "\n".join((*head, *(f'import "{file}";' for file in sorted(imports)), message))
+
+
+def own_type(part: RecordPart) -> ColumnType:
+    """Return the type of `schema_text`."""
+    return with_connect_times(part.root_type) if part.has_connect_times else part.root_type
 
 
 def json_schema_text(root: ColumnType, title: str, *, for_java: bool = True) -> str:
@@ -107,11 +123,15 @@ def _avro_type(column_type: ColumnType, full_name: str, taken: set[str] | None) 
     if column_type.is_nested:
         member = ["null", _avro_type(column_type.members[0], full_name, taken)]
         return {"type": kind.lower(), "items" if kind == "ARRAY" else "values": member}
+    if column_type.has_connect_form:
+        return _CONNECT_AVRO[kind]
     size = {"precision": column_type.precision, "scale": column_type.scale}
     return {"type": "bytes", "logicalType": "decimal", **size} if kind == "DECIMAL" else _AVRO[kind]
 
 
 def _json_schema(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
+    if column_type.has_connect_form:
+        return _CONNECT_JSON_SCHEMA[column_type.kind]
     schema = _json_keywords(column_type, [_nullable(member, for_java) for member in column_type.members])
     if for_java and column_type.kind == "TIME":
         return schema | {"format": "time-local"}  # `time` needs an offset, and Java's deserializer checks formats
@@ -123,7 +143,7 @@ def _json_schema(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
 def _nullable(column_type: ColumnType, for_java: bool) -> dict[str, Any]:
     """Connect's converter ignores `connect.type` beside a list of types."""
     schema = _json_schema(column_type, for_java)
-    if for_java and column_type.kind in (*_CONNECT_TYPES, "INTEGER"):
+    if for_java and (column_type.has_connect_form or column_type.kind in (*_CONNECT_TYPES, "INTEGER")):
         return {"oneOf": [{"type": "null"}, schema]}
     return schema | {"type": [schema["type"], "null"]}
 
@@ -173,14 +193,25 @@ def _message(struct_type: ColumnType, name: str, part: RecordPart, imports: set[
     return "\n".join((f"message {name} {{", *lines, "}"))
 
 
-def avro_writer(column_type: ColumnType) -> Callable[[Any], bytes]:
+def connect_number(text: str, kind: str, cuts_microseconds: bool) -> int:
+    """Return the days since 1970, or the milliseconds since midnight or since 1970. Raises ValueError."""
+    moment = datetime.fromisoformat(f"1970-01-01T{text}" if kind == "TIME" else text.removesuffix("Z"))
+    number, rest = divmod(moment - _EPOCH, _DAY if kind == "DATE" else _MILLISECOND)
+    if rest and not cuts_microseconds:
+        raise ValueError(f"a {kind} has microseconds, but the schema holds only milliseconds")
+    return number
+
+
+def avro_writer(column_type: ColumnType, cuts_microseconds: bool) -> Callable[[Any], bytes]:
     """Writes a value in the schema of `schema_text`. Numbers with a fraction are given as their text."""
     kind = column_type.kind
     if kind == "DECIMAL":
         return lambda text: _decimal(str(text), column_type.scale)
+    if column_type.has_connect_form:
+        return lambda text: zigzag(connect_number(text, kind, cuts_microseconds))
     if not column_type.is_nested:
         return _SCALAR_WRITERS[kind]
-    members = [avro_writer(member) for member in column_type.members]
+    members = [avro_writer(member, cuts_microseconds) for member in column_type.members]
 
     def optional(write: Callable[[Any], bytes], value: Any) -> bytes:
         return b"\0" if value is None else b"\2" + write(value)

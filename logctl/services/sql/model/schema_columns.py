@@ -5,6 +5,7 @@ A field that SQL has no type for is JSON: a union of several types, a recursive 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
@@ -12,7 +13,7 @@ from typing import Any, Final
 from logctl.schemas.avro.types import NO_DEFAULT, AvroType, avro_logical_type
 from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
 from logctl.services.sql.model.continuous.plan import SqlColumn
-from logctl.services.sql.model.formats.column_types import INTEGER_BITS, TEMPORAL, ColumnType
+from logctl.services.sql.model.formats.column_types import CLOCK_TYPES, INTEGER_BITS, TEMPORAL, ColumnType
 from logctl.services.sql.model.schemas import FieldPath
 
 DECLARED_TYPES: Final = {
@@ -27,9 +28,12 @@ ADHOC_TYPES: Final = {"BLOB": ColumnType("VARCHAR"), "TIMESTAMPTZ": ColumnType("
 
 CONNECT_DECIMAL: Final = "org.apache.kafka.connect.data.Decimal"
 
-_CONNECT_TIMES: Final = {f"org.apache.kafka.connect.data.{kind.title()}": kind for kind in TEMPORAL}
+CONNECT_TIMES: Final = {f"org.apache.kafka.connect.data.{kind.title()}": kind for kind in TEMPORAL}
 _UNKNOWN_PRECISION: Final = (None, 64, "64")
 """Connect's converters write 64 for a decimal without a precision."""
+_SCALE: Final = re.compile("-?[0-9]{1,3}")
+_JSON_BRANCHES: Final = ("io.confluent.connect.json.oneof.field.", "connect_union_field_")
+"""What Connect's converter puts before the number of a union's branch."""
 _MAP_KEYS: Final = ("VARCHAR", "BOOLEAN", "INTEGER", "BIGINT")
 _JSON: Final = ColumnType("JSON")
 _TYPES_MAX: Final = 10_000
@@ -85,6 +89,21 @@ def with_time_numbers(avro: AvroType, declared: ColumnType) -> AvroType:
     return avro
 
 
+def union_struct(declared: ColumnType, registered: ColumnType, path: FieldPath = ()) -> FieldPath:
+    """Return the path of a declared STRUCT that has Connect's form of a union or oneof, or else an empty path."""
+    if declared.kind != "STRUCT":
+        is_alike = declared.is_nested and declared.kind == registered.kind
+        return union_struct(declared.members[0], registered.members[0], path) if is_alike else ()
+    fields = {name.lower(): member for name, member in registered.fields()} if registered.kind == "STRUCT" else {}
+    for name, member in declared.fields():
+        if name.lower() in fields:
+            if inner := union_struct(member, fields[name.lower()], (*path, name)):
+                return inner
+        elif name.lower() in registered.union_names:
+            return (*path, name) if fields or not path else path
+    return ()
+
+
 class SchemaTypes:
     """For one schema. A named type may be used many times, so the number of types that are spelled out is limited.
 
@@ -102,7 +121,7 @@ class SchemaTypes:
             return self._decimal(avro.properties["precision"], avro.properties.get("scale", 0))
         if avro.kind == "union":
             branches = [branch for branch in avro.members if branch.kind != "null"]
-            return self.of_avro(branches[0], outer) if len(branches) == 1 else _JSON
+            return self.of_avro(branches[0], outer) if len(branches) == 1 else _avro_union(branches)
         if avro.kind == "record":
             struct = _struct(((field.name, self.of_avro(field.type, inner)) for field in avro.fields), outer)
             return _with_avro_defaults(struct, avro)
@@ -110,13 +129,16 @@ class SchemaTypes:
             return self._of_entries(self.of_avro(avro.members[0], inner))
         if avro.kind in ("array", "map"):
             return ColumnType(avro.kind.upper(), (self.of_avro(avro.members[0], inner),))
+        if logical in CLOCK_TYPES:
+            return ColumnType(logical, has_microseconds=not avro.properties["logicalType"].endswith("millis"))
         return ColumnType(logical or _AVRO.get(avro.kind) or ("BLOB" if avro.kind in ("bytes", "fixed") else "VARCHAR"))
 
     def of_message(self, message: Any, outer: tuple[Any, ...] = ()) -> ColumnType:
         """`message`: a Protobuf descriptor."""
         if self._is_cut(message, outer):
             return _JSON
-        return _struct(((field.name, self._of_field(field, (*outer, message))) for field in message.fields), outer)
+        struct = _struct(((field.name, self._of_field(field, (*outer, message))) for field in message.fields), outer)
+        return struct._replace(union_names=tuple(f"{oneof.name.lower()}_{n}" for n, oneof in enumerate(message.oneofs)))
 
     def _of_field(self, field: Any, outer: tuple[Any, ...]) -> ColumnType:
         if is_map(field):
@@ -176,11 +198,16 @@ class SchemaTypes:
                     is_map = kind == "array" and notes.get("connect.type") == "map"
                     return self._of_entries(item) if is_map else ColumnType(name, (item,))
         title, parameters = str(notes.get("title")), notes.get("connect.parameters")
-        if kinds == {"integer"} and title in _CONNECT_TIMES and self._as_connect:
-            return ColumnType(_CONNECT_TIMES[title], has_connect_form=True)
+        if kinds == {"integer"} and title in CONNECT_TIMES and self._as_connect:
+            return ColumnType(CONNECT_TIMES[title], has_connect_form=True)
         if kinds == {"integer", "fraction"} and title == CONNECT_DECIMAL and isinstance(parameters, dict):
-            return self._decimal(parameters.get("connect.decimal.precision"), parameters.get("scale"))
-        return _json_scalar(kinds, notes)
+            scale = str(parameters.get("scale"))
+            decimal = self._decimal(parameters.get("connect.decimal.precision"), scale)
+            return decimal._replace(base64_scale=int(scale) if _SCALE.fullmatch(scale) else None)
+        count = max(len(kinds), *(len(part.named("oneOf")) + len(part.named("anyOf")) for part in parts))
+        names = tuple(f"{prefix}{number}" for prefix in _JSON_BRANCHES for number in range(count))
+        scalar = _json_scalar(kinds, notes)
+        return scalar._replace(union_names=names) if scalar == _JSON else scalar
 
     def _is_cut(self, node: object, outer: tuple[Any, ...]) -> bool:
         self._left -= 1
@@ -193,6 +220,14 @@ def _struct(fields: Iterable[tuple[str, ColumnType]], outer: tuple[Any, ...]) ->
     if outer and (not members or "" in members or len({name.lower() for name in members}) < len(members)):
         return _JSON
     return ColumnType("STRUCT", tuple(members.values()), tuple(members))
+
+
+def _avro_union(branches: list[AvroType]) -> ColumnType:
+    """A STRUCT can read the fields of the records in a union, so their names do not count as those of branches."""
+    names = [(branch.name or branch.kind).rpartition(".")[2].lower() for branch in branches]
+    names += [f"{_JSON_BRANCHES[1]}{number}" for number in range(len(branches))]
+    fields = {field.name.lower() for branch in branches for field in branch.fields}
+    return _JSON._replace(union_names=tuple(name for name in names if name not in fields))
 
 
 def _is_avro_entry(avro: AvroType) -> bool:
@@ -261,7 +296,8 @@ def _json_scalar(kinds: frozenset[str], notes: Mapping[str, Any]) -> ColumnType:
         return ColumnType("DOUBLE")
     if kinds == {"string"}:
         is_binary = notes.get("contentEncoding") == "base64" or notes.get("connect.type") == "bytes"
-        return ColumnType("BLOB" if is_binary else _JSON_FORMATS.get(str(notes.get("format")), "VARCHAR"))
+        kind = "BLOB" if is_binary else _JSON_FORMATS.get(str(notes.get("format")), "VARCHAR")
+        return ColumnType(kind, has_microseconds=kind in ("TIME", "TIMESTAMPTZ"))
     if "enum" in notes and all(isinstance(symbol, str | None) for symbol in notes["enum"]):
         return ColumnType("VARCHAR")
     return ColumnType("BOOLEAN") if kinds == {"boolean"} else _JSON

@@ -50,12 +50,19 @@ class SqlSchemas(Protocol):
         """Return the format and the type of the schema that the part's options name, or else of its subject's latest
         version; None if there is no such subject."""
 
+    def latest_type(self, part: RecordPart) -> ColumnType | None:
+        """Return the type of the same schema with all of its notes, and with JSON for what SQL has no type for."""
+
+    def is_json_schema(self, schema_id: int) -> bool:
+        """Return whether the payloads of a usable schema are JSON text, which may not fit that schema."""
+
     def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
         """Return the chunk with the schema ids of its `id_headers` in front of these parts, as `to_json` needs them."""
 
     def to_json(self, payloads: BinaryColumn, declared: ColumnType | None = None) -> DecodedColumn:
         """Decode each payload that starts with a schema id. Other payloads stay as they are. A date or time
-        of Avro is a number where `declared`, the type of a payload, has an integer."""
+        of Avro is a number where `declared`, the type of a payload, has an integer. Connect's base64 decimals
+        are numbers."""
 
     def check_schema_id(self, part: RecordPart) -> None:
         """Raise UsageError unless the part's columns can be written in the schema of its `schema_id`."""

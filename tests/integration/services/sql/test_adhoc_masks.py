@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime
 from decimal import Decimal
+from types import SimpleNamespace
 
 import pytest
 from confluent_kafka import Producer
@@ -68,6 +69,14 @@ def time_values(client: SchemaRegistryClient) -> list[bytes]:
     return [header + b"".join(map(zigzag, numbers)) for numbers in rows]
 
 
+def connect_values(client: SchemaRegistryClient) -> list[bytes]:
+    parameters = {"scale": "2", "connect.decimal.precision": "30"}
+    money = {"type": "number", "title": "org.apache.kafka.connect.data.Decimal", "connect.parameters": parameters}
+    schema = Schema(json.dumps({"properties": {"p": money, "a": {"type": "array", "items": money}}}), "JSON")
+    header = b"\0" + client.register_schema("connect-value", schema).to_bytes(4)
+    return [header + b'{"p":"BBo=","a":["BWvHXi1jEAAB"],"card":"4111"}']
+
+
 @pytest.fixture(scope="module")
 def target():
     with Node() as node, running_registry() as registry, SchemaRegistryClient({"url": registry.url}) as client:
@@ -75,6 +84,7 @@ def target():
         topics = {"av": avro_values(client), "pb": protobuf_values(client), "plain": plain}
         topics |= {"text": [b"one", b"two"], "with_empty": [b'{"n": 1}', b""], "times": time_values(client)}
         topics["damaged"] = [plain[0], b"\xef\xbb\xbf" + plain[0], plain[0].replace(b"}", b', "x": "\xe9"}')]
+        topics["connect"] = connect_values(client)
         topics["rarely"] = [ORDERS[0], b"one", b"two"]
         topics["framed"] = [b"\0\0\0\0\x63\0" + order for order in ORDERS]
         topics["bare_avro"] = [b"\0\x084111", b"\2\x084111", b"broken"]
@@ -96,7 +106,8 @@ def target():
         yield ClusterTarget(node.bootstrap_servers, services={"registry": registry.url})
 
 
-def answered(target, text, *masks, declared=lambda name: None, strict=False):
+def answered(target, text, *masks, stream=None, strict=False):
+    declared = SimpleNamespace(find_input=lambda name: stream, hashed_partitions=lambda relation: 0)
     with open_session(target, 30) as opened, ask(opened, text, SqlOptions(masks=masks, strict=strict), declared) as one:
         return [row for batch in one.batches() for row in batch], one.notices, one.columns
 
@@ -133,19 +144,25 @@ def test_each_spelling_of_a_rule_masks(target, value, topic, rule):
 @pytest.mark.parametrize("stream", [None, SqlRelation("PLAIN", "STREAM", "plain", (SqlColumn("N", "INTEGER"),))])
 def test_values_that_are_masked_whole_are_counted(target, stream):
     query = target, "SELECT n FROM plain", "value:$.card"
-    rows, [notice], _ = answered(*query, declared=lambda name: stream)
+    rows, [notice], _ = answered(*query, stream=stream)
     assert rows == [(1,), (None,), (None,)]
     assert "2 records could not be read" in notice
     assert "offset 1: the whole value is masked" in notice
     with pytest.raises(OperationFailed, match="whole value is masked"):
-        answered(*query, declared=lambda name: stream, strict=True)
+        answered(*query, stream=stream, strict=True)
 
 
 @pytest.mark.parametrize(("masks", "card"), [((), "4111"), (("$.card",), "***"), (("header:*",), "4111")])
 def test_a_declared_stream_finds_the_schema_id_in_a_header(target, masks, card):
     columns = SqlColumn("N", "INTEGER"), SqlColumn("CARD", "VARCHAR")
     stream = SqlRelation("HEADED", "STREAM", "headed", columns, value_format="AVRO")
-    assert answered(target, "SELECT n, card FROM headed", *masks, declared=lambda name: stream)[0] == [(0, card)]
+    assert answered(target, "SELECT n, card FROM headed", *masks, stream=stream)[0] == [(0, card)]
+
+
+@pytest.mark.parametrize(("masks", "card"), [((), "4111"), (("value:$.card",), "***")])
+def test_connect_s_base64_decimals_are_numbers_beside_a_field_without_a_schema(target, masks, card):
+    row = (Decimal("10.50"), Decimal("1000000000000000000.01"), card)
+    assert answered(target, "SELECT p, a[1], card FROM connect", *masks)[:2] == ([row], [])
 
 
 def test_a_damaged_document_is_masked(target):

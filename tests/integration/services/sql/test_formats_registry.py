@@ -25,6 +25,7 @@ from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.formats.decoding import UnreadableRecords
 from logctl.services.sql.model.formats.encoding import RowEncoder
+from logctl.services.sql.model.formats.rules import record_parts
 from logctl.services.sql.model.schema_columns import CONNECT_DECIMAL
 from logctl.wire.record_chunk import BinaryColumn
 
@@ -159,8 +160,8 @@ COLUMNS = {
     "Y": ("BLOB", "'\\xFF'"),
     "P": ("DECIMAL(30,20)", "'-0.12345678901234567891'"),
     "D": ("DATE", "'1969-12-31'"),
-    "T": ("TIME", "'12:00:00.000001'"),
-    "AT": ("TIMESTAMP", "'2026-01-31 12:00:00.000001'"),
+    "T": ("TIME", "'12:00:00.001'"),
+    "AT": ("TIMESTAMP", "'2026-01-31 12:00:00.001'"),
     "N": ('STRUCT("M" MAP(VARCHAR, BIGINT), "A" STRUCT("X" DECIMAL(4,0))[])', "{M: MAP {'map': 1}, A: [{X: 128}]}"),
 }
 
@@ -171,7 +172,8 @@ def test_every_type_gets_a_schema_that_a_deserializer_reads(database, client, sc
     rows = [", ".join(literal for _, literal in COLUMNS.values()), ", ".join(["NULL"] * len(COLUMNS))]
     values = [record.value for record in encoded(database, relation, rows, schemas=schemas)]
     written = database.execute("SELECT * EXCLUDE (ROWTIME, _is_tombstone, WINDOWSTART) FROM given").fetchall()
-    assert declared(schemas, topic) == relation
+    assert schemas.declared_type(value := record_parts(relation)[1])[0] == data_format
+    assert str(schemas.declared_type(value)[1]) == str(value.root_type)
     assert decoded(database, relation, values, schemas=schemas) == (written, UnreadableRecords())
     assert [record.value for record in encoded(database, relation, rows, schemas=schemas)] == values
 
@@ -182,10 +184,10 @@ def test_every_type_gets_a_schema_that_a_deserializer_reads(database, client, sc
         assert AvroDeserializer(client)(values[1], context) == dict.fromkeys(COLUMNS)
     elif data_format == "JSON_SR":
         found, nulls = (JSONDeserializer(text)(value, context) for value in values)
-        assert (found["L"], found["AT"], nulls) == (-(2**63), "2026-01-31T12:00:00.000001Z", dict.fromkeys(COLUMNS))
+        assert (found["L"], found["AT"], nulls) == (-(2**63), 1769860800001, dict.fromkeys(COLUMNS))
     else:
         found, nulls = (ProtobufDeserializer(message_class(text, "Value"))(value, context) for value in values)
-        assert (found.L, found.D.year, found.AT.nanos, found.N.A[0].X.value) == (-(2**63), 1969, 1000, b"\0\x80")
+        assert (found.L, found.D.year, found.AT.nanos, found.N.A[0].X.value) == (-(2**63), 1969, 10**6, b"\0\x80")
         assert (found.HasField("I"), nulls.HasField("I")) == (True, False)
 
 
@@ -213,7 +215,7 @@ def test_a_json_schema_is_annotated_for_java_and_an_earlier_spelling_is_kept(dat
     written(f"{topic}-new", kinds)
     properties = registry.get(f"/subjects/{topic}-new-value/versions/1/schema")["properties"]
     assert [properties[name]["oneOf"][1]["connect.type"] for name in "MPY"] == ["map", "bytes", "bytes"]
-    assert properties["T"]["format"] == "time-local"
+    assert properties["T"]["oneOf"][1]["title"] == "org.apache.kafka.connect.data.Time"
 
 
 @pytest.mark.parametrize("data_format", FORMATS)

@@ -40,6 +40,19 @@ def test_only_a_real_insert_registers_a_schema(operator) -> None:
         assert operator.rows(script) == [["a", "1"]]
 
 
+def test_a_definition_is_compared_with_its_schemas_if_there_is_a_registry(operator) -> None:
+    declared = "CREATE STREAM {} (t TIMESTAMP, u STRUCT<`int` INT>) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO')"
+    assert "microseconds" in operator.apply(declared.format("s"), "CREATE STREAM cut AS SELECT t FROM s").err
+    with running_registry() as registry:
+        operator.environment["LOGCTL_REGISTRY_URL"] = registry.url
+        moment = {"type": "long", "logicalType": "timestamp-micros"}
+        fields = [{"name": "t", "type": moment}, {"name": "u", "type": ["int", "string"]}]
+        registry.register("orders-value", {"type": "record", "name": "R", "fields": fields}, "AVRO")
+        assert "STRUCT U " in operator.sql(declared.format("other"), code=2).err
+        assert "microseconds" not in operator.apply("CREATE STREAM kept AS SELECT t FROM s").err
+        assert operator.query("KEPT").sink.value_options.keeps_microseconds
+
+
 def test_a_refused_row_is_an_error(operator) -> None:
     operator.apply(ORDERS)
     operator.run("topic", "alter", "orders", "--config", "max.message.bytes=100", "-y")

@@ -221,6 +221,7 @@ def test_a_windowed_key_ends_with_the_start_of_its_window(database, key_format, 
     ("column_type", "pattern", "text"),
     [
         ("BIGINT", None, "3600250"),
+        ("VARCHAR", "yyyy-MM-dd HH:mm:ss.SSSXXX", '"1970-1-1 3:0:0.250+02"'),
         ("TIMESTAMP", None, '"1970-01-01T01:00:00.250Z"'),
         ("VARCHAR", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX", '"1970-01-01T03:00:00.250+02:00"'),
         ("VARCHAR", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX", '"1970-01-01T01:00:00.250Z"'),

@@ -241,6 +241,9 @@ VALUES = {
     "STRINGTOTIMESTAMP('1970-01-01 01:00', 'yyyy-MM-dd HH:mm', 'Europe/Berlin')": 0,
     "ARRAY[STRINGTOTIMESTAMP('01:00Z', 'HH:mmX'), STRINGTOTIMESTAMP('01:00+01', 'HH:mmX', '+05')]": [3_600_000, 0],
     "PARSE_TIMESTAMP('01/07/2024 10:30:05.123', 'dd/MM/yyyy HH:mm:ss.SSS')": PLACED,
+    r"REGEXP_REPLACE('ab, c1', '(?:x)?([(])?(?<w>\p{Alpha}+)[^]\P{Punct}]?', '${w}!')": "ab! c!1",
+    r"REGEXP_EXTRACT('\Q&&[\E[\[\p{Lower}&]', 'a&&[b')": "&&[b",
+    "PARSE_TIMESTAMP('2024-3-1', 'yyyy-MM-dd') IS NULL": True,
     "PARSE_DATE('2024-07', 'yyyy-MM')": date(2024, 7, 1),
     "PARSE_TIME('10:30 PM', 'hh:mm a')": time(22, 30),
     "STRINGTODATE('1970-01-03', 'yyyy-MM-dd')": 2,
@@ -350,6 +353,16 @@ def test_a_pattern_in_a_column_means_the_same_as_a_literal(database, pattern):
         ("CAST(1e10 AS STRING)", FormerRule.DOUBLE_TEXT, "10000000000.0", "VARCHAR"),
         ("EXTRACTJSONFIELD('[null]', '$[0]')", FormerRule.JSON_NULL, None, "VARCHAR"),
         ("ROUND(amount)", FormerRule.ROUNDED_INT, 7, "INTEGER"),
+        ("REGEXP_EXTRACT('[a-z]', id)", None, "o", "VARCHAR"),
+        (
+            "PARSE_TIMESTAMP('2024-3-1 1', 'yyyy-MM-dd HH', '+01')",
+            FormerRule.LENIENT_TIMES,
+            datetime(2024, 3, 1),
+            "TIMESTAMP",
+        ),
+        ("PARSE_DATE('2024-3-1 7', 'yyyy-MM-dd HH')", FormerRule.LENIENT_TIMES, date(2024, 3, 1), "DATE"),
+        ("PARSE_TIME('1:2', 'hh:mm')", FormerRule.LENIENT_TIMES, time(1, 2), "TIME"),
+        ("STRINGTODATE('1-2', 'MM-dd')", FormerRule.LENIENT_TIMES, 1, "INTEGER"),
         ("0.5", FormerRule.FRACTION_PRECISION, 0.5, "DECIMAL(1,1)"),
     ],
 )
@@ -359,6 +372,18 @@ def test_a_query_of_the_first_version_keeps_its_meaning(database, text, rule, va
     assert (database.execute(f"SELECT {output.sql} FROM l").fetchone(), output.type) == ((value,), type_)
     assert rules.kept == {rule} - {None}
     assert (output[:2] == compiled(text)[:2]) == (rule is None)
+
+
+@pytest.mark.parametrize(("pattern", "former"), [("[a-z&&b]", "o"), ("[1[x]]", None), ("[[:digit:]]", "1")])
+def test_a_class_that_java_and_re2_read_differently_is_refused_in_a_new_query(database, pattern, former):
+    text, rules = f"REGEXP_EXTRACT('{pattern}', id)", QueryRules(FIRST_VERSION)
+    with pytest.raises(UsageError, match="character classes"):
+        compiled(text)
+    output = plan_query(parse_statement(f"SELECT {text} AS x FROM orders EMIT CHANGES"), RELATIONS, rules).outputs[0]
+    assert (database.execute(f"SELECT {output.sql} FROM l").fetchone(), rules.kept) == (
+        (former,),
+        {FormerRule.RE2_CLASSES},
+    )
 
 
 @pytest.mark.parametrize(("version", "names"), [(1, "ID, CITY, N_7"), (2, "ID_1, CITY, N")])

@@ -273,12 +273,12 @@ class TopicRows:
             return values, {}
         documents, errors = schemas.to_json(values)
         rows = rows[documents.is_present[rows]]
-        if (np.diff(values.bounds)[rows] - _SCHEMA_ID_END == np.diff(documents.bounds)[rows]).all() and len(rows):
-            self.fields.observe_plain_json()  # JSON Schema: the text follows the id
         ids = values.data[values.bounds[rows, None] + np.arange(1, _SCHEMA_ID_END)].view(">u4").ravel()
         for index in np.flatnonzero(~np.isin(ids, list(self._schema_ids))).tolist():
             if (schema_id := int(ids[index])) not in self._schema_ids:
                 place = int(chunk.partitions[rows[index]]), int(chunk.offsets[rows[index]])
+                if schemas.is_json_schema(schema_id):
+                    self.fields.observe_plain_json()
                 self.fields.observe_schema(schemas.columns_of_id(schema_id), place)
                 self._schema_ids.add(schema_id)
         return documents, dict(errors)

@@ -82,7 +82,9 @@ class StepOutput:
         if not self.count:
             return []
         if self._encoder is None:
-            self._encoder = RowEncoder(self._sink, self._schemas, has_key_flag=bool(self._flags))
+            self._encoder = RowEncoder(
+                self._sink, self._schemas, has_key_flag=bool(self._flags), cuts_microseconds=True
+            )
         named = zip(self._columns, self._sink.columns, strict=True)
         columns = [f"{name} AS {quote_name(column.name)}" for name, column in named]
         columns += ["_record_ms AS ROWTIME", "_is_tombstone", *self._flags]

@@ -48,13 +48,15 @@ class FormatOptions(NamedTuple):
     """How a format holds the key or the value. None: not given.
 
     `is_wrapped`: whether a single column has an object around it. `schema_name`: the full name of the record or
-    message. `schema_id`: the schema to write in. `nullable`: how Protobuf tells a null from a zero."""
+    message. `schema_id`: the schema to write in. `nullable`: how Protobuf tells a null from a zero.
+    `keeps_microseconds`: a new schema has microseconds, because the input of the result's query has them."""
 
     is_wrapped: bool | None = None
     delimiter: str | None = None
     schema_name: str | None = None
     schema_id: int | None = None
     nullable: NullableForm | None = None
+    keeps_microseconds: bool = False
 
 
 class HeaderColumn(NamedTuple):

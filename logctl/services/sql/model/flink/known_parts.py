@@ -38,6 +38,7 @@ REFUSED_FIELDS: Final[Mapping[str, str]] = {
     "FormatOptions.schema_name": "the property KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME",
     "FormatOptions.schema_id": "the property KEY_SCHEMA_ID or VALUE_SCHEMA_ID",
     "FormatOptions.nullable": "the format PROTOBUF",
+    "FormatOptions.keeps_microseconds": "times in the microseconds of a schema",
     "SqlRelation.header_columns": "a HEADER or HEADERS column",
     "HeaderColumn": "a HEADER or HEADERS column",
 }  # fmt: skip

@@ -11,6 +11,7 @@ from logctl.services.sql.model.continuous.plan import SqlColumn
 
 INTEGER_BITS: Final = {"INTEGER": 32, "BIGINT": 64}
 TEMPORAL: Final = ("DATE", "TIME", "TIMESTAMP")
+CLOCK_TYPES: Final = ("TIME", "TIMESTAMP")
 _SCALARS: Final = ("BOOLEAN", *INTEGER_BITS, "DOUBLE", "VARCHAR", "BLOB", *TEMPORAL)
 _TOKEN: Final = re.compile(r'"(?:[^"]|"")*"|\w+|\[\]|\S')
 
@@ -21,7 +22,9 @@ class ColumnType(NamedTuple):
 
     The other fields describe a registered schema. `has_connect_form`: as Kafka Connect has them, a MAP is an array of
     records with `key` and `value`, and a date or time is a number. `required`: the fields that need a value.
-    `null_filled`: the other fields without a default. `defaulted`: the fields that take their default for a null."""
+    `null_filled`: the other fields without a default. `defaulted`: the fields that take their default for a null.
+    `has_microseconds`: a time can be finer than milliseconds. `base64_scale`: the scale of a decimal that Connect may
+    write as base64. `union_names`: in lower case, Connect's names for a union's branches or a message's oneofs."""
 
     kind: str
     members: tuple[ColumnType, ...] = ()
@@ -32,6 +35,9 @@ class ColumnType(NamedTuple):
     required: tuple[str, ...] = ()
     null_filled: tuple[str, ...] = ()
     defaulted: tuple[str, ...] = ()
+    has_microseconds: bool = False
+    base64_scale: int | None = None
+    union_names: tuple[str, ...] = ()
 
     @property
     def is_nested(self) -> bool:
@@ -39,6 +45,12 @@ class ColumnType(NamedTuple):
 
     def fields(self) -> Iterator[tuple[str, ColumnType]]:
         return zip(self.names, self.members, strict=True)
+
+    def walk(self) -> Iterator[ColumnType]:
+        """Yield this type and all types inside it."""
+        yield self
+        for member in self.members:
+            yield from member.walk()
 
     def __str__(self) -> str:
         if self.kind == "DECIMAL":
@@ -63,6 +75,12 @@ def with_map_entries(column_type: ColumnType) -> ColumnType:
     """Return the type with each map in Connect's form."""
     members = tuple(map(with_map_entries, column_type.members))
     return column_type._replace(members=members, has_connect_form=column_type.kind == "MAP")
+
+
+def with_connect_times(column_type: ColumnType) -> ColumnType:
+    """Return the type with each date and time in Connect's form."""
+    members = tuple(map(with_connect_times, column_type.members))
+    return column_type._replace(members=members, has_connect_form=column_type.kind in TEMPORAL)
 
 
 def parse_type(text: str) -> ColumnType:

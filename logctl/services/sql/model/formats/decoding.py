@@ -26,7 +26,7 @@ from logctl.services.sql.model.formats.rules import (
     check_formats,
     record_parts,
 )
-from logctl.services.sql.model.formats.time_patterns import constant_pattern, parsed_time
+from logctl.services.sql.model.formats.time_patterns import constant_pattern, loosely_parsed_time, parsed_time
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
@@ -316,7 +316,10 @@ def column_time_ms(value: str, column_type: str, java_pattern: str | None) -> st
 def _parsed_time(text: str, java_pattern: str | None) -> str:
     if java_pattern is None:
         return f"TRY_CAST({text} AS TIMESTAMPTZ)"
-    return f"try({parsed_time(text, constant_pattern(java_pattern))})"
+    pattern = constant_pattern(java_pattern)
+    # A text that only Java refuses would cost the whole record.
+    times = filter(None, (parsed_time(text, pattern), loosely_parsed_time(text, pattern)))
+    return f"coalesce({', '.join(f'try({time})' for time in times)})"
 
 
 def _kafka_value(payload: str, kind: str) -> str:

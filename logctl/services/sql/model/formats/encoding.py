@@ -12,7 +12,8 @@ from logctl.common.errors import OperationFailed
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import quote_name, quote_text
 from logctl.services.sql.model.formats.column_types import TEMPORAL, ColumnType, row_type
-from logctl.services.sql.model.formats.payloads import required_schemas
+from logctl.services.sql.model.formats.json_keys import has_exponents, with_java_escapes, with_java_numbers
+from logctl.services.sql.model.formats.payloads import SCHEMA_ID_BYTES, required_schemas
 from logctl.services.sql.model.formats.rules import (
     SCHEMA_FORMATS,
     RecordPart,
@@ -31,14 +32,22 @@ _FROM_JSON: Final = (*SCHEMA_FORMATS, "PROTOBUF_NOSR")
 class RowEncoder:
     """Raises UsageError if the formats cannot hold the columns. The formats of a schema registry register their
     schemas with the first record. `has_key_flag`: the rows have a column `_has_key`, which is false for a record
-    without a key."""
+    without a key. `cuts_microseconds`: as in RecordPart, but never for keys, which would merge."""
 
-    def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None, *, has_key_flag: bool = False) -> None:
+    def __init__(
+        self,
+        relation: SqlRelation,
+        schemas: SqlSchemas | None,
+        *,
+        has_key_flag: bool = False,
+        cuts_microseconds: bool = False,
+    ) -> None:
         check_writable(relation)
         self._relation = relation
         self._schemas = schemas
         self._encoders: dict[str, Callable[[str], bytes]] = {}
         self._key, self._value = record_parts(relation)
+        self._value = self._value._replace(cuts_microseconds=cuts_microseconds)
         key = _payload(self._key) if self._key.columns else "NULL"
         if len(self._key.columns) == 1:
             key = f"CASE WHEN {quote_name(self._key.columns[0].name)} IS NOT NULL THEN {key} END"
@@ -65,11 +74,24 @@ class RowEncoder:
         if not rows:
             return []
         keys, values, windows, times = zip(*rows, strict=True)
-        keys = self._with_schema(keys, self._key)
+        keys = self._key_payloads(keys)
         values = self._with_schema(values, self._value)
         if relation.is_windowed:
             keys = tuple((key or b"") + window for key, window in zip(keys, windows, strict=True))
         return [NewRecord(key, value, (), time) for key, value, time in zip(keys, values, times, strict=True)]
+
+    def _key_payloads(self, keys: tuple[Any, ...]) -> tuple[Any, ...]:
+        part = self._key
+        if part.format not in ("JSON", "JSON_SR") or part.version == FIRST_VERSION:
+            return self._with_schema(keys, part)
+        if part.format == "JSON":
+            if has_exponents(root := part.root_type):
+                keys = tuple(key and with_java_numbers(key.decode(), root).encode() for key in keys)
+            return tuple(key and with_java_escapes(key) for key in keys)
+        if has_exponents(row := row_type(part.columns)):
+            keys = tuple(key and with_java_numbers(key, row) for key in keys)
+        start = SCHEMA_ID_BYTES
+        return tuple(key and key[:start] + with_java_escapes(key[start:]) for key in self._with_schema(keys, part))
 
     def _encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         if part.format in SCHEMA_FORMATS:

@@ -21,7 +21,7 @@ from logctl.services.sql.model.schemas import DecodedColumn, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn
 from logctl.wire.records import read_header_section
 
-_SCHEMA_ID_BYTES: Final = 5
+SCHEMA_ID_BYTES: Final = 5
 _FIELD: Final = r'(?:"((?:[^"]|"")*+)"|([^"{0}][^{0}]*+|))({0}|\Z)'
 _NULL: Final = np.frombuffer(b"null", np.uint8)
 _json: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
@@ -76,7 +76,7 @@ def with_rows(column: BinaryColumn, replaced: dict[int, bytes]) -> BinaryColumn:
 
 
 def _has_schema_id(payloads: BinaryColumn) -> NDArray[np.bool_]:
-    has_id = np.diff(payloads.bounds) >= _SCHEMA_ID_BYTES
+    has_id = np.diff(payloads.bounds) >= SCHEMA_ID_BYTES
     has_id[has_id] = payloads.data[payloads.bounds[:-1][has_id]] == 0
     return has_id
 

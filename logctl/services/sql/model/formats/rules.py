@@ -28,7 +28,8 @@ _OPTIONS: Final = {
 
 
 class RecordPart(NamedTuple):
-    """The key or the value of a relation's records. `name`: 'key' or 'value'. `version`: of the relation."""
+    """The key or the value of a relation's records. `name`: 'key' or 'value'. `version`: of the relation.
+    `cuts_microseconds`: logctl's own schema in milliseconds takes a finer time without its last digits."""
 
     name: str
     topic: str
@@ -36,6 +37,7 @@ class RecordPart(NamedTuple):
     format: DataFormat
     options: FormatOptions = FormatOptions()
     version: int = CURRENT_VERSION
+    cuts_microseconds: bool = False
 
     @property
     def subject(self) -> str:
@@ -57,6 +59,19 @@ class RecordPart(NamedTuple):
         """The type of a whole payload."""
         row = row_type(self.columns)
         return row.members[0] if self.is_unwrapped else row
+
+    @property
+    def has_connect_times(self) -> bool:
+        """Whether logctl's own schema has Connect's days and milliseconds."""
+        is_current = self.version != FIRST_VERSION and not self.options.keeps_microseconds
+        return is_current and self.format in ("AVRO", "JSON_SR")
+
+    def has_kind(self, *kinds: str) -> bool:
+        """Return whether a column, or a value inside a column, has one of these kinds of type."""
+        return any(inner.kind in kinds for member in row_type(self.columns).members for inner in member.walk())
+
+    def with_microseconds(self) -> RecordPart:
+        return self._replace(options=self.options._replace(keeps_microseconds=True))
 
 
 def record_parts(relation: SqlRelation) -> tuple[RecordPart, RecordPart]:

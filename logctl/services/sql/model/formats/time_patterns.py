@@ -113,6 +113,11 @@ _PARTS: Final[dict[str, _Part]] = {
 }
 _CODES: Final = {"yyyy": "%Y", "MM": "%m", "dd": "%d", "HH": "%H", "mm": "%M", "ss": "%S", "SSS": "%g"}
 """The most common parts, which DuckDB's own functions print and parse ten times as fast."""
+_LOOSE_PAIRS: Final = (
+    "uuuu:%Y yy:%y MMMM:%B MMM:%b M:%-m d:%-d EEEE:%A EEE:%a H:%-H hh:%I h:%-I a:%p m:%-M s:%-S SSSSSS:%f "
+    "X:%z XX:%z XXX:%z Z:%z"
+)
+_LOOSE_CODES: Final = _CODES | dict(pair.split(":") for pair in _LOOSE_PAIRS.split())
 _TIME_FIELDS: Final = ("hour", "clock_hour", "half_day_hour", "half_day", "minute", "second", "fraction")
 _FIELDS: Final = tuple(dict.fromkeys(part.field for part in _PARTS.values() if part.field))
 _TOKEN: Final = "(?s)'(?:[^']|'')+'|''|" + "|".join(f"{letter}+" for letter in ascii_letters) + "|."
@@ -161,12 +166,12 @@ def _unquoted(token: str) -> str:
     return re.sub(r"(?s)^'(.+)'$", r"\1", token).replace("''", "'")
 
 
-def _native_format(text: str) -> str | None:
+def _native_format(text: str, codes: Mapping[str, str] = _CODES) -> str | None:
     """Return the pattern as a quoted format of `strftime`, or None if the pattern has a rarer part."""
     tokens = re.findall(_TOKEN, text)
-    if not tokens or any(token in _PARTS and token not in _CODES for token in tokens):
+    if not tokens or any(token in _PARTS and token not in codes for token in tokens):
         return None
-    return quote_text("".join(_CODES.get(token) or _unquoted(token).replace("%", "%%") for token in tokens))
+    return quote_text("".join(codes.get(token) or _unquoted(token).replace("%", "%%") for token in tokens))
 
 
 def _translated(pattern: str, parts: Mapping[str, str], plain: str) -> str:
@@ -254,6 +259,19 @@ def parsed_time(text: str, pattern: TimePattern, zone: TimeZone = 0, kind: TimeK
         return f"coalesce({_utc_time(local, zone)}, {parsed(value)})"
 
     return once(text, quickly)
+
+
+def loosely_parsed_time(text: str, pattern: TimePattern, zone: TimeZone = 0) -> str | None:
+    """Return the TIMESTAMP in UTC as DuckDB parses it, which also takes `2024-3-1` for `yyyy-MM-dd`. A text that does
+    not fit fails the row. None for a pattern that DuckDB has no format for."""
+    if pattern.text is None or (native := _native_format(pattern.text, _LOOSE_CODES)) is None:
+        return None
+    codes = re.findall("%.", native)
+    formats = f"[{native}, {native.replace('%z', 'Z')}]" if "%z" in codes else native
+    time = f"strptime({text}, {formats})"
+    if not {"%Y", "%y"} & set(codes):
+        time = f"({time} + to_years(70))"  # DuckDB assumes 1900
+    return f"epoch_ms(epoch_ms({time if '%z' in codes else _utc_time(time, zone)}))"
 
 
 def _parsed_by_rows(

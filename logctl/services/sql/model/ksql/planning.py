@@ -77,6 +77,10 @@ def _note_former_bytes(plan: QueryPlan, rules: QueryRules) -> None:
         FormerRule.KEY_OF_NULLS: passes_key_on(plan),
         FormerRule.FEWER_QUOTES: any(part.columns and part.format == "DELIMITED" for part in (key, value)),
         FormerRule.BARE_ROWVAL: value.is_unwrapped,
+        FormerRule.KEY_SPELLING: key.format in ("JSON", "JSON_SR") and key.has_kind("DOUBLE", "DECIMAL", "VARCHAR"),
+        FormerRule.SCHEMA_TIMES: any(
+            part.format in ("AVRO", "JSON_SR") and part.has_kind("DATE", "TIME", "TIMESTAMP") for part in (key, value)
+        ),
     }
     for rule, is_affected in effects.items():
         if is_affected:

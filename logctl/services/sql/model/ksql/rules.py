@@ -47,6 +47,13 @@ class FormerRule(Enum):
     KEY_OF_NULLS = "A record without a key gets a key whose columns are null; in a new query it has no key."
     FEWER_QUOTES = 'DELIMITED writes a row as -1,10000000.0; a new query writes ksqlDB\'s "-1",1.0E7.'
     BARE_ROWVAL = "The only value column, ROWVAL, is written bare; a new query needs WRAP_SINGLE_VALUE=false for that."
+    KEY_SPELLING = (
+        "A JSON key has 10000000000.0 and 0.00000001, and emoji as they are; a new query writes ksqlDB's 1.0E10, 1E-8 "
+        "and escapes, which can select another partition."
+    )
+    SCHEMA_TIMES = "A new schema has times in microseconds or as text; a new query registers Connect's milliseconds."
+    LENIENT_TIMES = "A text such as 2024-3-1 fits the pattern yyyy-MM-dd; a new query parses as strictly as Java."
+    RE2_CLASSES = "[ and && in a character class have RE2's meaning; a new query refuses them."
 
 
 class QueryRules:

@@ -10,6 +10,8 @@ from logctl.services.sql.model.database import quote_text
 from logctl.services.sql.model.expression_text import filled, once, unless
 from logctl.services.sql.model.ksql.array_functions import map_of
 from logctl.services.sql.model.ksql.casts import TRIMMED, refusal_at, string_literal
+from logctl.services.sql.model.ksql.regular_expressions import re2_pattern
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.signatures import MAX_BUILT_LENGTH, duckdb_refusal
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 
@@ -20,28 +22,39 @@ _URL_GROUPS: Final = {"PROTOCOL": 1, "HOST": 2, "PORT": 3, "PATH": 4, "QUERY": 5
 _BAD_ESCAPE: Final = "%(?:.?$|[^0-9a-fA-F]|.[^0-9a-fA-F])"
 _BAD_URL: Final = rf'[\x00-\x20"<>\\^`{{|}}]|#.*#|^[^:/?#]*:(?://)?$|^(?:[^a-zA-Z/?#][^/?#]*)?:|{_BAD_ESCAPE}'
 _OPAQUE_URL: Final = "^[^:/?#]+:[^/]"  # such as mailto:a@example.org
-_REPLACEMENT_PART: Final = r"(?s)\\.|\$[0-9]|."
+_REPLACEMENT_PART: Final = r"\\.|\$[0-9]|."
 
 
-def _checked_pattern(pattern: SqlExpression) -> str:
-    text = string_literal(pattern)
-    if text is not None and (reason := duckdb_refusal("SELECT regexp_matches('', ?)", text)):
+def _checked_pattern(rules: QueryRules, pattern: SqlExpression) -> str:
+    if (written := string_literal(pattern)) is None:
+        return pattern.sql
+    text, _, has_class_operators = re2_pattern(written)
+    if has_class_operators and not rules.keeps(FormerRule.RE2_CLASSES):
+        message = "Nested character classes and their intersection with && are not supported."
+        raise refusal_at(
+            pattern, message, r"List the characters in one class. Write [ as \[, and [:alpha:] as \p{Alpha}."
+        )
+    if reason := duckdb_refusal("SELECT regexp_matches('', ?)", text):
         hint = "Regular expressions have RE2's syntax, without lookaround and backreferences."
         raise refusal_at(pattern, f"The regular expression is not valid: {reason}.", hint)
-    return pattern.sql
+    return pattern.sql if text == written else quote_text(text)
 
 
-def _extract_all(pattern: SqlExpression, text: SqlExpression, group: SqlExpression | None = None) -> str:
+def _extract_all(
+    rules: QueryRules, pattern: SqlExpression, text: SqlExpression, group: SqlExpression | None = None
+) -> str:
     """A group that the pattern lacks gives null."""
     if group is None:
-        return f"regexp_extract_all({text.sql}, {_checked_pattern(pattern)})"
+        return f"regexp_extract_all({text.sql}, {_checked_pattern(rules, pattern)})"
     has_group = "{2} >= 0 AND try(regexp_extract_all('', '(?:' || {1} || ')|', {2})) IS NOT NULL"
     template = f"CASE WHEN {has_group} THEN regexp_extract_all({{0}}, {{1}}, {{2}}) END"
-    return filled(template, text.sql, _checked_pattern(pattern), group.sql)
+    return filled(template, text.sql, _checked_pattern(rules, pattern), group.sql)
 
 
-def _regexp_replace(text: SqlExpression, pattern: SqlExpression, replacement: SqlExpression) -> str:
-    r"""Java writes a group as $1 and a dollar as \$. RE2 writes them as \1 and $."""
+def _regexp_replace(rules: QueryRules, text: SqlExpression, pattern: SqlExpression, replacement: SqlExpression) -> str:
+    r"""Java writes a group as $1 or ${name}, and a dollar as \$. RE2 writes them as \1 and $."""
+    checked, written = _checked_pattern(rules, pattern), string_literal(replacement)
+    regex = None if (literal := string_literal(pattern)) is None else re2_pattern(literal)
 
     def convert(match: re.Match[str]) -> str:
         part, probe = match[0], f"SELECT regexp_extract_all('', '(?:' || ? || ')|', {match[0][1:]})"
@@ -50,22 +63,25 @@ def _regexp_replace(text: SqlExpression, pattern: SqlExpression, replacement: Sq
             raise refusal_at(replacement, message)
         if part[0] != "$":
             return part if part == "\\\\" else part[-1]
-        if (regex := string_literal(pattern)) is not None and duckdb_refusal(probe, regex):
+        if part[1] == "{":
+            if regex is None or (number := regex.groups.get(part[2:-1], 10)) > 9:
+                raise refusal_at(replacement, f"{part} must name one of the first 9 groups of a literal pattern.")
+            return f"\\{number}"
+        if regex is not None and duckdb_refusal(probe, regex.text):
             raise refusal_at(replacement, f"The regular expression has no capture group {part[1]}.")
         return "\\" + part[1]
 
-    checked, written = _checked_pattern(pattern), string_literal(replacement)
     if written is None:
         part = r"CASE WHEN _p = '\\' THEN _p WHEN starts_with(_p, '$') THEN '\' || _p[2] ELSE right(_p, 1) END"
         part = unless(r"_p IN ('$', '\')", part, "the replacement is not valid")
-        parts = f"regexp_extract_all({replacement.sql}, {quote_text(_REPLACEMENT_PART)})"
+        parts = f"regexp_extract_all({replacement.sql}, {quote_text('(?s)' + _REPLACEMENT_PART)})"
         converted = f"array_to_string(list_transform({parts}, lambda _p: {part}), '')"
     else:
-        converted = quote_text(re.sub(_REPLACEMENT_PART, convert, written))
+        converted = quote_text(re.sub(rf"(?s)\$\{{\w+\}}|{_REPLACEMENT_PART}", convert, written))
     return f"regexp_replace({text.sql}, {checked}, {converted}, 'g')"
 
 
-def _regexp_split(text: SqlExpression, pattern: SqlExpression) -> str:
+def _regexp_split(rules: QueryRules, text: SqlExpression, pattern: SqlExpression) -> str:
     """If the pattern matches the empty string, the empty parts at the end are dropped, as in Java."""
     parts = "string_split_regex({0}, {1})"
     trimmed = (
@@ -75,7 +91,7 @@ def _regexp_split(text: SqlExpression, pattern: SqlExpression) -> str:
         f"CASE WHEN {{1}} IS NULL THEN NULL WHEN {{0}} = '' THEN [''] WHEN regexp_full_match('', {{1}}) THEN {trimmed}"
         f" ELSE {parts} END"
     )
-    return filled(template, text.sql, _checked_pattern(pattern))
+    return filled(template, text.sql, _checked_pattern(rules, pattern))
 
 
 def _split_to_map(text: SqlExpression, between_entries: SqlExpression, in_entry: SqlExpression) -> str:
@@ -231,12 +247,16 @@ TEXT_FUNCTIONS: Final[dict[str, list[Form]]] = {
     "SPLIT": [Form("STRING STRING", "VARCHAR[]", _SPLIT), Form("BYTES BYTES", "BLOB[]", _SPLIT_BYTES)],
     "SPLIT_TO_MAP": [Form("STRING STRING STRING", "MAP(VARCHAR, VARCHAR)", _split_to_map)],
     "REGEXP_EXTRACT": [
-        Form("STRING STRING" + group, "VARCHAR", lambda *arguments: f"({_extract_all(*arguments)})[1]")
+        Form(
+            "STRING STRING" + group, "VARCHAR", lambda *arguments: f"({_extract_all(*arguments)})[1]", takes_rules=True
+        )
         for group in ("", " INT")
     ],
-    "REGEXP_EXTRACT_ALL": [Form("STRING STRING" + group, "VARCHAR[]", _extract_all) for group in ("", " INT")],
-    "REGEXP_REPLACE": [Form("STRING STRING STRING", "VARCHAR", _regexp_replace)],
-    "REGEXP_SPLIT_TO_ARRAY": [Form("STRING STRING", "VARCHAR[]", _regexp_split)],
+    "REGEXP_EXTRACT_ALL": [
+        Form("STRING STRING" + group, "VARCHAR[]", _extract_all, takes_rules=True) for group in ("", " INT")
+    ],
+    "REGEXP_REPLACE": [Form("STRING STRING STRING", "VARCHAR", _regexp_replace, takes_rules=True)],
+    "REGEXP_SPLIT_TO_ARRAY": [Form("STRING STRING", "VARCHAR[]", _regexp_split, takes_rules=True)],
     "MASK": [
         Form("STRING" + masks, "VARCHAR", lambda text, *masks: _masked(text.sql, masks))
         for masks in ("", " STRING" * 4)

@@ -15,10 +15,12 @@ from logctl.services.sql.model.formats.time_patterns import (
     TimePattern,
     TimeZone,
     local_time,
+    loosely_parsed_time,
     parsed_time,
     printed_time,
 )
 from logctl.services.sql.model.ksql.casts import refusal_at, string_literal
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 from logctl.services.sql.model.ksql.signatures import duckdb_refusal
 from logctl.services.sql.model.ksql.tokens import UNIT_MS
@@ -64,12 +66,19 @@ def _formatting(parameter: str, kind: TimeKind, to_timestamp: str, default_zone:
 
 
 def _parsing(result: str, kind: TimeKind, from_timestamp: str = "{0}") -> list[Form]:
-    def sql(text: SqlExpression, pattern: SqlExpression, zone_name: SqlExpression | None = None) -> str:
+    def sql(
+        rules: QueryRules, text: SqlExpression, pattern: SqlExpression, zone_name: SqlExpression | None = None
+    ) -> str:
         zone = _zone(zone_name)
         with _located(pattern) as parts:
-            return filled(from_timestamp, parsed_time(text.sql, parts, zone, kind))
+            strict = filled(from_timestamp, parsed_time(text.sql, parts, zone, kind))
+        loose = loosely_parsed_time(text.sql, parts, zone)
+        if loose is None or not rules.keeps(FormerRule.LENIENT_TIMES):
+            return strict
+        loose = loose if result == "DATE" else filled(from_timestamp, loose)  # the cast drops a time of day
+        return f"coalesce(try(CAST({strict} AS {result})), CAST({loose} AS {result}))"
 
-    return [Form(f"STRING STRING{zone}", result, sql) for zone in _zone_parameters(kind)]
+    return [Form(f"STRING STRING{zone}", result, sql, takes_rules=True) for zone in _zone_parameters(kind)]
 
 
 def _zone_parameters(kind: TimeKind) -> tuple[str, ...]:
