@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definition_rules import label, refuse_unreadable
 from logctl.services.sql.admin.definition_store import read_definitions
@@ -50,12 +50,9 @@ class DeclaredNames:
         return None
 
     def find_input(self, name: str) -> SqlRelation | None:
-        """Find a name in FROM, and wait briefly for its writers. Raises as `find` and `WriterChecks.notices`, and
-        OperationFailed if a strict query may read a table as a topic."""
+        """Find a name in FROM, and wait briefly for its writers. Raises as `find` and `WriterChecks.notices`."""
         relation = self.find(name)
         if self._is_denied:
-            if self._options.strict:
-                self._refuse_compacted(name)
             self.notices[
                 f"{name} is read as a topic: streams and tables could not be looked up without the permission Read on "
                 f"topic {DEFINITIONS_TOPIC}; write topic(NAME) to read a topic without this notice"
@@ -86,17 +83,3 @@ class DeclaredNames:
 
     def _writers_of(self, relation: SqlRelation) -> list[QueryDefinition]:
         return [query for query in self._definitions.queries.values() if query.sink.topic == relation.topic]
-
-    def _refuse_compacted(self, name: str) -> None:
-        """Without the definitions, compaction is the only sign of a table. Settings that are not readable show none."""
-        from logctl.client.admin.configs import topic_configs
-
-        spellings = dict.fromkeys((name, name.upper(), name.lower()))
-        described, _ = topic_configs(self._session.cluster, spellings, self._session.deadline, ["cleanup.policy"])
-        topic = next((spelling for spelling in spellings if spelling in described), name)
-        if any("compact" in (config.value or "") for config in described.get(topic, ())):
-            raise OperationFailed(
-                f"topic {topic} is compacted, so {name} may be a table, but streams and tables could not be looked up "
-                f"without the permission Read on topic {DEFINITIONS_TOPIC}",
-                "write topic(NAME) for every record of the topic, or latest(NAME) for the last record of each key",
-            )

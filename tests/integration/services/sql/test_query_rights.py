@@ -184,12 +184,6 @@ def test_a_reader_without_the_definitions_is_told_that_a_name_is_a_topic(operato
     assert DEFINITIONS_TOPIC in operator.sql("DESCRIBE orders").err
     assert operator.sql("SELECT count(*) FROM topic(orders)", "-o", "json").json["notices"] == []
 
-    operator.run("topic", "create", "people", "--config", "cleanup.policy=compact")
-    assert "read as a topic" in operator.sql("SELECT count(*) FROM people").err
-    for name in ("people", "PEOPLE"):
-        assert "topic people is compacted" in operator.sql(f"SELECT count(*) FROM {name}", "--strict", code=1).err
-    operator.sql("SELECT count(*) FROM topic(people)", "--strict")
-
 
 def test_a_writer_whose_state_and_lag_are_hidden_is_called_unknown(operator) -> None:
     operator.apply(TOTALS)
