@@ -109,6 +109,8 @@ class Tally:
     unknown: int = 0
     failures: list[str] = field(default_factory=list)
     offsets: dict[int, tuple[int, int]] = field(default_factory=dict)
+    kafka_names: set[str] = field(default_factory=set)
+    """Kafka's names of the refusals."""
 
     @property
     def unsent(self) -> int:
@@ -460,11 +462,12 @@ class Producer(BatchSender[Batch]):
 
     def _fail(self, count: int, sentence: str, kafka_name: str = "") -> None:
         self.tally.failed += count
+        self.tally.kafka_names.add(kafka_name)
         if len(self.tally.failures) < _SENTENCES_MAX:
             self.tally.failures.append(sentence)
         if self._transaction is not None:
             error = OperationFailed(sentence)
-            error.kafka_name = kafka_name
+            error.kafka_name, error.resource_name = kafka_name, self.topic
             self._halt(error)
 
     def _expire(self) -> None:

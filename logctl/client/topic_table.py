@@ -58,17 +58,28 @@ class TableOutdated(OperationFailed):
 
 
 def create_table(
-    cluster: Cluster, topic: str, deadline: Deadline, settings: Mapping[str, str] | None = None, least_replicas: int = 1
+    cluster: Cluster,
+    topic: str,
+    deadline: Deadline,
+    settings: Mapping[str, str] | None = None,
+    least_replicas: int = 1,
+    preferred: Mapping[str, str] | None = None,
 ) -> bool:
     """Create the topic unless it exists, with a replica on up to three brokers, or with `least_replicas` if these are
-    more. Returns whether it was created."""
+    more. While the cluster refuses the settings, the last of the `preferred` settings is left out. Returns whether the
+    topic was created."""
     check_name(topic)
     metadata = cluster.refresh(deadline, (topic,))
     if metadata.topics[0].error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
         return False
     configs = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false", **(settings or {})}
     replicas = max(least_replicas, min(_REPLICAS, len(metadata.brokers)))
-    result = create_topics(cluster, [TopicCreation(topic, 1, replicas, configs)], deadline)[topic]
+    optional = list((preferred or {}).items())
+    for count in range(len(optional), -1, -1):
+        creation = TopicCreation(topic, 1, replicas, configs | dict(optional[:count]))
+        result = create_topics(cluster, [creation], deadline)[topic]
+        if not (isinstance(result, LogctlError) and result.kafka_name in ("POLICY_VIOLATION", "INVALID_CONFIG")):
+            break
     if isinstance(result, LogctlError) and result.kafka_name != "TOPIC_ALREADY_EXISTS":
         raise result
     backoff = Backoff(0.01)

@@ -16,10 +16,12 @@ from support.command_runner import CommandResult, run_command
 from logctl.admin.catalogue.cluster import HEALTH
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.topic_table import create_table
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, status_record
+from logctl.wire.records import NewRecord
 
 ORDERS = "CREATE STREAM orders (customer VARCHAR, amount INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"
 TOTALS = "CREATE TABLE totals AS SELECT customer, SUM(amount) AS total FROM orders GROUP BY customer EMIT CHANGES"
@@ -82,8 +84,12 @@ class SqlOperator:
         """Write the status that a service would write."""
         with self.session() as session:
             create_table(session.cluster, STATUS_TOPIC, session.deadline)
-        status = QueryStatus(self.query(sink).id, state, "host-1", int(time.time() * 1000) - age_ms, **fields)
-        self.produce(STATUS_TOPIC, b"|".join(status_record(status)).decode())
+            status = QueryStatus(self.query(sink).id, state, "host-1", int(time.time() * 1000) - age_ms, **fields)
+            producer = Producer(session.cluster, STATUS_TOPIC, ProduceOptions(), lambda: status.updated_ms)
+            producer.open(session.deadline)
+            producer.add(NewRecord(*status_record(status)), 1, 0)
+            producer.flush()
+            assert producer.tally.acknowledged == 1
 
 
 def order(customer: str, amount: object) -> str:

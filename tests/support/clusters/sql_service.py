@@ -45,10 +45,13 @@ class SqlTopics:
             self.admin.create(topic, partitions, {})
         self.sql(" ".join(declarations()))
 
+    def client(self) -> Client:
+        host, port = self.address.split(":")
+        return Client([Address(host, int(port))], "test")
+
     @contextmanager
     def cluster(self) -> Iterator[Cluster]:
-        host, port = self.address.split(":")
-        with Client([Address(host, int(port))], "test") as client:
+        with self.client() as client:
             yield Cluster(client)
 
     def logctl(self, *words: str) -> CommandResult:

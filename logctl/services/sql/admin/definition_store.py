@@ -19,7 +19,7 @@ from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
-from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, parse_status
+from logctl.services.sql.model.status import BROKER_TIME, STATUS_TOPIC, QueryStatus, parse_status
 from logctl.wire import errors
 from logctl.wire.records import Record
 
@@ -43,10 +43,14 @@ def read_definitions(cluster: Cluster, deadline: Deadline) -> SqlDefinitions:
 
 def read_statuses(cluster: Cluster, deadline: Deadline, since_ms: int | None = None) -> dict[str, QueryStatus]:
     """The last status of each query, by id. `since_ms`: read only the reports from this time on. Raises as
-    `read_definitions`."""
+    `read_definitions`. A report's time is that of its record, which the service's clock does not set."""
     start = BEGINNING if since_ms is None else Position(PositionKind.TIME, since_ms)
-    values = {record.key: record.value for record in _committed_records(cluster, STATUS_TOPIC, deadline, start)}
-    return {status.id: status for value in values.values() if (status := parse_status(value))}
+    latest = {record.key: record for record in _committed_records(cluster, STATUS_TOPIC, deadline, start)}
+    return {
+        status.id: status._replace(updated_ms=record.timestamp)
+        for record in latest.values()
+        if (status := parse_status(record.value))
+    }
 
 
 def _committed_records(
@@ -79,7 +83,7 @@ def update_definitions(
     from logctl.client.topic_table import check_table, create_table
     from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
 
-    create_table(cluster, DEFINITIONS_TOPIC, deadline)
+    create_table(cluster, DEFINITIONS_TOPIC, deadline, preferred=BROKER_TIME)
     check_table(cluster, DEFINITIONS_TOPIC, None, deadline)
     pause_s = _FIRST_PAUSE_S
     while True:

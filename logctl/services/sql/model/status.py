@@ -15,6 +15,8 @@ ELECTION_GROUP: Final = "logctl-sql"
 CHANGELOG_PREFIX: Final = "_logctl_changelog_"
 """Before a query's id. A changelog holds the inputs' data, so an ACL for the prefix `_logctl_sql` must not open it."""
 CHANGELOG_OPERATIONS: Final = ("create", "read", "write", "describe-configs", "delete")
+BROKER_TIME: Final = {"message.timestamp.type": "LogAppendTime"}
+"""The setting of the service's own topics: they take records whatever the writer's clock says."""
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
 _GROUP_PREFIX: Final = "logctl-sql-"
@@ -40,6 +42,14 @@ def changelog_grant(principal: str) -> str:
     """Return the command, in backticks, that gives the service its rights on all changelogs."""
     operations = " ".join(f"--operation {operation}" for operation in CHANGELOG_OPERATIONS)
     return f"`logctl acl grant --principal {principal} {operations} --topic {CHANGELOG_PREFIX} --pattern prefixed`"
+
+
+def clock_advice(topic: str) -> str:
+    """Return the advice for a topic of the service that lacks BROKER_TIME and refuses a timestamp."""
+    return (
+        "correct the clock of the SQL service's machine, or let the broker set the timestamps: "
+        f"`logctl topic alter {topic} --config message.timestamp.type=LogAppendTime`; no query state is lost"
+    )
 
 
 def skip_advice(query_id: str) -> str:

@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
 from shlex import quote
-from typing import Final
+from typing import Any, Final
 
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
@@ -30,7 +30,7 @@ from logctl.client.topic_table import create_table
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogSpan, next_digest
 from logctl.services.sql.model.definitions import QueryDefinition
-from logctl.services.sql.model.status import CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant
+from logctl.services.sql.model.status import BROKER_TIME, CHANGELOG_OPERATIONS, CHANGELOG_PREFIX, changelog_grant
 from logctl.services.sql.server.commits import TIMEOUT_S
 from logctl.services.sql.server.problems import QueryProblem, StateLost
 from logctl.wire import errors
@@ -38,7 +38,7 @@ from logctl.wire.primitives import uuid_text
 from logctl.wire.records import NewRecord
 
 _SETTINGS: Final = {"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
-_SEGMENT_SETTING: Final = {"segment.bytes": str(32 << 20)}
+_PREFERRED: Final = BROKER_TIME | {"segment.bytes": str(32 << 20)}
 """Brokers free the space of deleted records a segment at a time."""
 _OPERATION_BITS: Final = {"read": 3, "write": 4, "describe-configs": 10, "delete": 6}
 """Among the authorized operations, which are negative if the broker does not report them."""
@@ -80,11 +80,13 @@ class ChangelogTopic:
 
     # -- keeping the topic -------------------------------------------------------------------------------------------
 
-    def check(self) -> None:
-        """Create the topic if it is missing, and read its rights and settings. Raises if the cluster is unreachable."""
+    def check(self, *, creates: bool = True) -> None:
+        """Read the topic's rights and settings. `creates`: whether a missing topic is created.
+
+        Raises if the cluster is unreachable."""
         self.topic_id = self.problem = None
         try:
-            topic_id = self._current_id(self._deadline()) or self._create()
+            topic_id = self._current_id(self._deadline()) or (self._create() if creates else None)
         except AccessDenied:
             self.problem = self._missing_rights(_UNPROTECTED, CHANGELOG_OPERATIONS)
             return
@@ -104,24 +106,21 @@ class ChangelogTopic:
 
     def _create(self) -> str | None:
         """Return the topic's id, or None if the cluster refuses. The topic has at least as many replicas as the result
-        topic. A policy that refuses the segment size gets a request without that size."""
+        topic."""
         [sink] = self._cluster.refresh(self._deadline(), (self._query.sink.topic,)).topics
         replicas = min((len(partition.replica_nodes) for partition in sink.partitions), default=1)
-        for settings in (_SETTINGS | _SEGMENT_SETTING, _SETTINGS):
-            try:
-                create_table(self._cluster, self.name, self._deadline(), settings, replicas)
-            except AccessDenied:
-                raise
-            except (OperationFailed, UsageError) as error:
-                configs = " ".join(f"--config {name}={value}" for name, value in _SETTINGS.items())
-                advice = f"create the topic: `logctl topic create {self.name} --partitions 1 {configs}`"
-                self.problem = QueryProblem(f"{_UNPROTECTED}: {error.message}", advice)
-                continue
-            self.problem = None
-            if (topic_id := self._current_id(self._deadline())) is None:
-                raise OperationFailed(f"the brokers do not list the query's new changelog topic {self.name} yet")
-            return topic_id
-        return None
+        try:
+            create_table(self._cluster, self.name, self._deadline(), _SETTINGS, replicas, _PREFERRED)
+        except AccessDenied:
+            raise
+        except (OperationFailed, UsageError) as error:
+            configs = " ".join(f"--config {name}={value}" for name, value in (_SETTINGS | BROKER_TIME).items())
+            advice = f"create the topic: `logctl topic create {self.name} --partitions 1 {configs}`"
+            self.problem = QueryProblem(f"{_UNPROTECTED}: {error.message}", advice)
+            return None
+        if (topic_id := self._current_id(self._deadline())) is None:
+            raise OperationFailed(f"the brokers do not list the query's new changelog topic {self.name} yet")
+        return topic_id
 
     def _check_settings(self) -> None:
         names = (*_SETTINGS, "max.message.bytes")
@@ -151,6 +150,15 @@ class ChangelogTopic:
             return False
         span, held = position.needed, self.offsets()
         return held.first <= span.offset and held.end - span.offset >= 2 * (last_step - span.step) + 1
+
+    def status(self, position: ChangelogPosition | None) -> dict[str, Any]:
+        """Return the fields of QueryStatus that describe the checked changelog of a query with state."""
+        return {
+            "is_state_saved": bool(position and position.complete),
+            "changelog_bytes": position and position.needed.stored_bytes,
+            "changelog_problem": self.problem and self.problem.text,
+            "changelog_advice": self.problem and self.problem.advice,
+        }
 
     def records(self, step: int, entry: bytes) -> list[NewRecord]:
         """Return the records of an entry. Raises OperationFailed if the topic is gone: a producer would create it with

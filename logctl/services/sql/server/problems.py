@@ -13,7 +13,7 @@ from logctl.client.transaction_errors import ProducerFenced, TransactionAbortabl
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
-from logctl.services.sql.model.status import skip_advice
+from logctl.services.sql.model.status import clock_advice, skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
 _RETRIED: Final = "the SQL service retries the query automatically"
@@ -51,7 +51,8 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal
     if isinstance(error, OffsetsGone | LogTruncated | TopicCreatedAgain):
         return QueryProblem(error.message, restart_advice(query), is_final=True)
     if isinstance(error, LogctlError) and error.resource_name == query.changelog_topic:
-        return QueryProblem(f"the query's changelog cannot be written: {error.message}", error.hint or _RETRIED)
+        hint = clock_advice(query.changelog_topic) if error.kafka_name == "INVALID_TIMESTAMP" else error.hint
+        return QueryProblem(f"the query's changelog cannot be written: {error.message}", hint or _RETRIED)
     if isinstance(error, LogctlError):
         return _missing_right(error, query, principal or "PRINCIPAL") or _cluster_problem(error, query)
     first_line = str(error).partition("\n")[0]

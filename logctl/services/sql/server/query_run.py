@@ -13,14 +13,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import duckdb
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogWriter
 from logctl.services.sql.model.continuous.changelog_entries import StateMismatch, restore_state
 from logctl.services.sql.model.continuous.event_time import NO_TIME
@@ -59,6 +59,15 @@ _OUTDATED: Final = "the query's local state store is missing or outdated"
 
 Announce = Callable[[QueryState | None, str], None]
 """Takes the state that the query enters, if any, and a message for the log."""
+
+
+class _FoundState(NamedTuple):
+    """`outbox`: the records of the local checkpoint's step, if its commit was not confirmed."""
+
+    store: QueryStore
+    committed: QueryCheckpoint | None
+    local: QueryCheckpoint | None
+    outbox: list[NewRecord] | None
 
 
 class QueryRun:
@@ -110,13 +119,26 @@ class QueryRun:
 
     def open(self, memory_bytes: int, reported: QueryStatus, announce: Announce) -> None:
         """`reported`: the query's last status, perhaps from another instance."""
-        partitions = input_partitions(self._cluster, self._query, self._deadline())
+        found = self._find_state(memory_bytes, announce)
+        self._continue(found, reported, announce)
+        self._highest_ms = highest_stream_time_ms(found.store.database, self._plan)
+        self._inputs = QueryInputs(
+            self._cluster, self._query, self._plan, self.checkpoint, self._limits, self._lifetime, self._chains
+        )
+        self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
+
+    def _find_state(self, memory_bytes: int, announce: Announce) -> _FoundState:
+        self._partitions = input_partitions(self._cluster, self._query, self._deadline())
         self._store = store = QueryStore(self._folder, memory_bytes)
         if store.damage is not None:
             announce(None, f"the query's local state database is damaged, and was moved aside: {store.damage}")
         self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, store.outbox.records_count)
-        committed, local = self._committer.read_checkpoint(partitions), store.found_checkpoint()
-        outbox = None if local is None else store.outbox.read(local.token)
+        committed, local = self._committer.read_checkpoint(self._partitions), store.found_checkpoint()
+        return _FoundState(store, committed, local, None if local is None else store.outbox.read(local.token))
+
+    def _continue(self, found: _FoundState, reported: QueryStatus, announce: Announce) -> None:
+        """Make the local state current, and commit its checkpoint."""
+        store, committed, local, outbox = found
         recovery = recovery_for(local, committed, has_outbox=outbox is not None, reported_read=reported.read)
         if recovery is QueryRecovery.IMPOSSIBLE:
             raise QueryFailed(
@@ -124,7 +146,7 @@ class QueryRun:
                 "query cannot continue without repeating or losing results"
             )
         if recovery is QueryRecovery.START:
-            self._start(store, partitions)
+            self._start(store, self._partitions)
         elif recovery is QueryRecovery.REBUILD:
             assert committed is not None
             self._recover(store, committed, announce)
@@ -148,11 +170,6 @@ class QueryRun:
         else:
             self._commit(self.checkpoint)
         store.outbox.clear()
-        self._highest_ms = highest_stream_time_ms(store.database, self._plan)
-        self._inputs = QueryInputs(
-            self._cluster, self._query, self._plan, self.checkpoint, self._limits, self._lifetime, self._chains
-        )
-        self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
 
     def _open_pipeline(self, store: QueryStore) -> None:
         self._pipeline = QueryPipeline(store.database, self._plan, self._schemas)
@@ -241,13 +258,32 @@ class QueryRun:
 
     def changelog_status(self) -> dict[str, Any]:
         """Return the fields of QueryStatus that describe the changelog."""
-        position, problem = self.checkpoint.changelog, self._changelog.problem
-        return {
-            "is_state_saved": bool(position and position.complete) if self._has_state else None,
-            "changelog_bytes": position and position.needed.stored_bytes,
-            "changelog_problem": problem and problem.text,
-            "changelog_advice": problem and problem.advice,
-        }
+        fields = self._changelog.status(self.checkpoint.changelog)
+        return fields if self._has_state else dict.fromkeys(fields)
+
+    def save_state(self, memory_bytes: int, reported: QueryStatus, announce: Announce) -> None:
+        """Complete the changelog from the local state, without reading an input or writing a result. This replaces
+        `open` for a query that does not run. Raises as `open`, also if a query with state has no current state here."""
+        store, committed, local, outbox = found = self._find_state(memory_bytes, announce)
+        recovery = recovery_for(local, committed, has_outbox=outbox is not None, reported_read=reported.read)
+        if committed is None:
+            raise OperationFailed(f"group {self._query.group_id} has lost the query's offsets")
+        if not (
+            local is not None
+            and recovery in (QueryRecovery.CONTINUE, QueryRecovery.RESEND)
+            and (local.offsets, local.totals.written) == (committed.offsets, committed.totals.written)
+        ):
+            self.checkpoint = committed
+            self._open_pipeline(store)
+            if self._has_state:
+                raise OperationFailed("this instance does not have the state of the query's last commit")
+            return
+        self._continue(found, reported, announce)
+        while not self._lifetime.expired and (position := self._next_position()) and not position.complete:
+            checkpoint = self.checkpoint
+            limit_ms = NO_TIME if checkpoint.watermark_ms is None else checkpoint.watermark_ms
+            step = StepInput({}, checkpoint.offsets, frozenset(), limit_ms, checkpoint.derived_offsets, {})
+            self._take_step(step, position)
 
     # -- steps -------------------------------------------------------------------------------------------------------
 
@@ -265,7 +301,8 @@ class QueryRun:
         has_news = step.offsets != self.checkpoint.offsets or step.idle - self._idle or self._has_higher_limit(step)
         if has_news or step.preceding_offsets or (position and position.snapshot):
             self._interval = Deadline(self._limits.interval_s)
-            self._take_step(step, position)
+            results_count = self._take_step(step, position)
+            self._inputs.adapt(results_count)
         elif self._committer.is_renewal_due:
             self._committer.check_sink(self.checkpoint)
             self._committer.commit(self.checkpoint)
@@ -285,7 +322,8 @@ class QueryRun:
             return False
         return min(limit_ms, self._highest_ms) > (NO_TIME if watermark_ms is None else watermark_ms)
 
-    def _take_step(self, step: StepInput, position: ChangelogPosition | None) -> None:
+    def _take_step(self, step: StepInput, position: ChangelogPosition | None) -> int:
+        """Return the number of results."""
         store, before, pipeline, entry = self._store, self.checkpoint, self._pipeline, None
         assert store is not None
         store.database.begin()
@@ -331,7 +369,7 @@ class QueryRun:
         self._commit(checkpoint, records, entry)
         self.checkpoint, self._highest_ms = checkpoint, result.highest_ms
         store.outbox.clear()
-        self._inputs.adapt(len(records))
+        return len(records)
 
     def _commit(
         self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = (), entry: bytes | None = None

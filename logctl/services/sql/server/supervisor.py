@@ -22,7 +22,7 @@ from logctl.client.topic_table import TIMEOUT_S, UnsuitableTopic, create_table
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.services.runtime.process import Problem, Service
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
-from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC, QueryStatus, query_group
+from logctl.services.sql.model.status import BROKER_TIME, ELECTION_GROUP, STATUS_TOPIC, QueryStatus, query_group
 from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.changelog_topic import changelog_query_ids, delete_changelogs
 from logctl.services.sql.server.problems import GRANT_ADVICE
@@ -120,7 +120,7 @@ class QuerySupervisor:
     def _load(self) -> None:
         while True:
             try:
-                create_table(self._cluster, DEFINITIONS_TOPIC, self._deadline())
+                create_table(self._cluster, DEFINITIONS_TOPIC, self._deadline(), preferred=BROKER_TIME)
                 self._definitions.load(self._cluster)
                 StatusTable(self._cluster, self._lifetime)  # a standby also learns of a missing right at its start
                 return

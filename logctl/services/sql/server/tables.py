@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.client.admin.configs import SET, Entity, alter_configs
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
@@ -13,9 +15,11 @@ from logctl.client.topic_table import TIMEOUT_S, RecordsLost, TableOutdated, Tab
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import (
+    BROKER_TIME,
     HEARTBEAT_INTERVAL_MS,
     STATUS_TOPIC,
     QueryStatus,
+    clock_advice,
     parse_status,
     status_record,
 )
@@ -83,7 +87,8 @@ class StatusTable:
 
     def __init__(self, cluster: Cluster, lifetime: Deadline) -> None:
         deadline = Deadline(TIMEOUT_S, whole=lifetime)
-        create_table(cluster, STATUS_TOPIC, deadline)
+        create_table(cluster, STATUS_TOPIC, deadline, preferred=BROKER_TIME)
+        self._cluster, self._lifetime = cluster, lifetime
         latest = {record.key: record.value for record in TableReader(STATUS_TOPIC, lifetime).load(cluster)}
         self.reported = {status.id: status for value in latest.values() if (status := parse_status(value))}
         self._producer = Producer(cluster, STATUS_TOPIC, ProduceOptions(timeout_s=TIMEOUT_S / 2), now_ms)
@@ -104,10 +109,18 @@ class StatusTable:
         for key, value in entries:
             self._producer.add(NewRecord(key, value), 1, 0)
         self._producer.flush()
-        if self._producer.tally.failed:
-            raise OperationFailed(
-                f"a query's status could not be written to topic {STATUS_TOPIC}: {self._producer.tally.failures[0]}"
-            )
+        if (tally := self._producer.tally).failed:
+            message = f"a query's status could not be written to topic {STATUS_TOPIC}: {tally.failures[0]}"
+            if "INVALID_TIMESTAMP" not in tally.kafka_names:
+                raise OperationFailed(message)
+            self._ask_for_broker_time()
+            raise OperationFailed(message, clock_advice(STATUS_TOPIC))
+
+    def _ask_for_broker_time(self) -> None:
+        """An earlier release has created the topic without the setting. The service may lack the right to add it."""
+        changes = {Entity("topic", STATUS_TOPIC): {name: (SET, value) for name, value in BROKER_TIME.items()}}
+        with suppress(LogctlError):
+            alter_configs(self._cluster, changes, Deadline(TIMEOUT_S, whole=self._lifetime))
 
 
 def due_status(status: QueryStatus, last: QueryStatus | None, time_ms: int) -> QueryStatus | None:

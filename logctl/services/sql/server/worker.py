@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import threading
 import traceback
-from collections.abc import Callable, Mapping
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -19,6 +19,7 @@ from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.services.sql.model.status import QueryState, QueryStatus
 from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
 from logctl.services.sql.server.commits import RENEWAL_INTERVAL_S, TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.server.inputs import SMALLEST_STEP_BYTES, StepLimits
@@ -28,6 +29,7 @@ from logctl.services.sql.server.state_folder import query_folder
 
 _FIRST_RETRY_S: Final = 0.25
 _LAST_RETRY_S: Final = 5.0
+_CHECKED: Final = "the SQL service repeats the check automatically"
 
 
 class QuerySettings(NamedTuple):
@@ -66,6 +68,7 @@ class QueryWorker:
         self._renewal = Deadline(0.0)
         self._retry_s = _FIRST_RETRY_S
         self._logged_problem: str | None = None
+        self._may_have_state = True
         self.thread = threading.Thread(target=self._work, name=f"query {query.id}", daemon=True)
 
     def update(self, query: QueryDefinition) -> None:
@@ -100,22 +103,25 @@ class QueryWorker:
             return
         if self.status.state != "waiting":
             self._enter("starting")
+        with self._new_run(query, lifetime) as run:
+            run.open(self._settings.memory_bytes, self.status, self._announce)
+            while not lifetime.cancelled:
+                run.advance()
+                self._take(run.checkpoint, state_rows=run.state_rows, **run.changelog_status())
+                self._log_changelog_problem()
+                if (obstacle := run.obstacle()) is None:
+                    self._enter("running")
+                else:
+                    self._enter("waiting", obstacle.text, obstacle.advice)
+                self._retry_s = _FIRST_RETRY_S
+
+    @contextmanager
+    def _new_run(self, query: QueryDefinition, lifetime: Deadline) -> Iterator[QueryRun]:
         with self._host.new_client() as client, self._settings.open_schemas() as schemas:
             limits = self._settings.limits
             run = QueryRun(Cluster(client), query, schemas, self._folder, limits, lifetime, self._host.chains)
-            try:
-                run.open(self._settings.memory_bytes, self.status, self._announce)
-                while not lifetime.cancelled:
-                    run.advance()
-                    self._take(run.checkpoint, state_rows=run.state_rows, **run.changelog_status())
-                    self._log_changelog_problem()
-                    if (obstacle := run.obstacle()) is None:
-                        self._enter("running")
-                    else:
-                        self._enter("waiting", obstacle.text, obstacle.advice)
-                    self._retry_s = _FIRST_RETRY_S
-            finally:
-                run.close()
+            with closing(run):
+                yield run
 
     def _log_changelog_problem(self) -> None:
         problem = self.status.changelog_problem
@@ -146,15 +152,21 @@ class QueryWorker:
         self._retry_s = min(2 * self._retry_s, _LAST_RETRY_S)
 
     def _rest(self, query: QueryDefinition, until: Deadline) -> None:
-        """Wait, and keep the query's offsets from expiring."""
+        """Wait, keep the query's offsets from expiring, and look after its changelog."""
         while not until.expired:
             if self._renewal.expired and self._host.is_leader():
-                with suppress(LogctlError):
-                    self._renew_offsets(query, until)
+                try:
+                    if (checkpoint := self._renew_offsets(query, until)) is not None and self._may_have_state:
+                        self._keep_changelog(query, checkpoint, self._lifetime)
+                except LogctlError as error:
+                    if not until.expired and self.status.state != "waiting" and self.status.is_state_saved:
+                        self.status = self.status._replace(is_state_saved=None)
+                        self._warn(f"the query's changelog was not checked: {error.message}", error.hint or _CHECKED)
+                self._log_changelog_problem()
                 self._renewal = Deadline(RENEWAL_INTERVAL_S)
             until.pause(max(self._renewal.left_s, _FIRST_RETRY_S))
 
-    def _renew_offsets(self, query: QueryDefinition, lifetime: Deadline) -> None:
+    def _renew_offsets(self, query: QueryDefinition, lifetime: Deadline) -> QueryCheckpoint | None:
         with self._host.new_client() as client:
             cluster = Cluster(client)
             partitions = input_partitions(cluster, query, Deadline(TIMEOUT_S, whole=lifetime))
@@ -164,6 +176,43 @@ class QueryWorker:
             else:
                 self._take(checkpoint)
                 committer.commit(checkpoint)
+            return checkpoint
+
+    def _keep_changelog(self, query: QueryDefinition, checkpoint: QueryCheckpoint, lifetime: Deadline) -> None:
+        """Check the changelog of a query that does not run, and write the changelog anew unless it is complete. A
+        waiting query does that in its next attempt."""
+        position = checkpoint.changelog
+        if position is not None and position.complete is not None and self.status.is_state_saved is not False:
+            with self._host.new_client() as client:
+                topic = ChangelogTopic(Cluster(client), query, lifetime)
+                topic.check(creates=False)
+                is_held = topic.holds(position, checkpoint.step)
+            self.status = self.status._replace(**topic.status(position if is_held else None))
+            if is_held:
+                return
+            self._host.log("changelog", f"Query {query.id}: {topic.lost().message}")
+        if self.status.state != "waiting":
+            self._save_state(query, lifetime)
+
+    def _save_state(self, query: QueryDefinition, lifetime: Deadline) -> None:
+        try:
+            with self._new_run(query, lifetime) as run:
+                run.save_state(self._settings.memory_bytes, self.status, self._announce)
+                self._take(run.checkpoint, **run.changelog_status())
+                self._may_have_state = self.status.is_state_saved is not None
+        except Exception as error:  # as in a run
+            if lifetime.cancelled:
+                return
+            reason = error.message if isinstance(error, LogctlError) else str(error).partition("\n")[0]
+            self.status = self.status._replace(is_state_saved=False, changelog_bytes=None)
+            self._warn(
+                f"the query's state is not saved completely in topic {query.changelog_topic}, and may not survive a "
+                f"takeover: {reason}",
+                "keep the query's state folder, and run the query on the instance that has this folder",
+            )
+
+    def _warn(self, problem: str, advice: str) -> None:
+        self.status = self.status._replace(changelog_problem=problem, changelog_advice=advice)
 
     def _take(self, checkpoint: QueryCheckpoint, **more: Any) -> None:
         self.offsets = checkpoint.offsets

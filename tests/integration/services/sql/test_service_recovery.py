@@ -7,7 +7,7 @@ import json
 import random
 import shutil
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext, suppress
 from pathlib import Path
 
 import pytest
@@ -27,15 +27,17 @@ from logctl.common.errors import LogctlError
 from logctl.services.sql.model.continuous import changelog
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
-from logctl.services.sql.model.status import QueryStatus
+from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus
 from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint, new_token
 from logctl.services.sql.server.commits import QueryCommitter
 from logctl.services.sql.server.inputs import StepLimits
-from logctl.services.sql.server.problems import QueryProblem, problem_of
+from logctl.services.sql.server.problems import QueryFailed, QueryProblem, problem_of
 from logctl.services.sql.server.query_run import QueryRun
-from logctl.services.sql.server.state_folder import ResultOutbox
+from logctl.services.sql.server.state_folder import ResultOutbox, query_folder
+from logctl.services.sql.server.tables import StatusTable
+from logctl.services.sql.server.worker import QuerySettings, QueryWorker, WorkerHost
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -100,6 +102,24 @@ class QueryCase:
             run.open(DEFAULT_MEMORY_BYTES, reported, lambda _, message: self.messages.append(message))
             yield run
 
+    def worker_folder(self, instance: str) -> str:
+        """Return the name under which `run` uses the state of this instance's worker."""
+        (self.folder / instance).mkdir(exist_ok=True)
+        return str(query_folder(Path(instance), self.query.id))
+
+    @contextmanager
+    def worker(self, instance: str, *, is_paused: bool) -> Iterator[QueryWorker]:
+        self.worker_folder(instance)
+        host = WorkerHost(self.folder / instance, self.topics.client, lambda: True, lambda *_: None, QueryChains())
+        query, status = self.query._replace(is_paused=is_paused), QueryStatus(self.query.id, "starting")
+        worker = QueryWorker(query, status, QuerySettings(nullcontext), host)
+        worker.thread.start()
+        try:
+            yield worker
+        finally:
+            worker.stop()
+            worker.thread.join()
+
     def read(self, run: QueryRun, count: int) -> None:
         wait_until(lambda: run.checkpoint.totals.read >= count or run.advance(), f"{count} records", PATIENCE_S)
         assert run.checkpoint.totals.read == count
@@ -146,7 +166,7 @@ class QueryCase:
             committer.commit(
                 QueryCheckpoint(progress, committer.sink_id(), new_token(), fingerprint=StateFingerprint())
             )
-            patch.setattr(ChangelogTopic, "check", lambda _: None)
+            patch.setattr(ChangelogTopic, "check", lambda _, creates=True: None)
             yield
 
     def reset_offsets(self) -> None:
@@ -320,6 +340,60 @@ def test_no_definition_reads_or_writes_a_changelog_or_restores_another_definitio
         assert topic in case.failure("other")
 
 
+def test_the_topics_of_the_service_take_its_records_whatever_its_clock_says(case_of, monkeypatch) -> None:
+    for module in ("commits", "tables"):
+        monkeypatch.setattr(f"logctl.services.sql.server.{module}.now_ms", lambda: now_ms() + 3 * 3_600_000)
+    case = case_of(COUNT)
+    topic, status = case.query.changelog_topic, QueryStatus(case.query.id, "running")
+    case.send(case.s, "a")
+    case.run_until(1)
+    with case.topics.cluster() as cluster:
+
+        def is_reported() -> bool:
+            with suppress(LogctlError):
+                StatusTable(cluster, Deadline(PATIENCE_S)).report([status])
+                return True
+            return False
+
+        assert is_reported()
+        assert case.topics.statuses()[status.id].updated_ms <= now_ms()
+        for name in (topic, STATUS_TOPIC):  # as an earlier release or an operator creates them
+            case.topics.logctl("topic", "alter", name, "--config", "message.timestamp.type=CreateTime")
+        status = status._replace(state="paused")
+        with pytest.raises(LogctlError) as caught:
+            StatusTable(cluster, Deadline(PATIENCE_S)).report([status])
+        assert f"logctl topic alter {STATUS_TOPIC}" in caught.value.hint
+        wait_until(is_reported, "the changed setting", PATIENCE_S)
+    case.send(case.s, "a")
+    problem = case.problem()
+    assert f"logctl topic alter {topic} --config message.timestamp.type=LogAppendTime" in problem.advice
+    assert "restart" not in problem.advice
+
+
+@pytest.mark.parametrize("state", ["paused", "failed"])
+def test_a_query_that_does_not_run_keeps_its_changelog_or_warns(case_of, monkeypatch, state: str) -> None:
+    monkeypatch.setattr("logctl.services.sql.server.worker.RENEWAL_INTERVAL_S", 0.0)
+    case = case_of(COUNT)
+    topic = case.query.changelog_topic
+    case.send(case.s, "a")
+    case.run_until(1, case.worker_folder("one"))
+    case.send(case.s, "a")
+    if state == "failed":
+        monkeypatch.setattr(QueryRun, "advance", failing_after(lambda _: None, QueryFailed("a fault")))
+    with case.worker("other", is_paused=state == "paused") as worker:
+        wait_until(lambda: worker.status.is_state_saved and worker.status.state == state, "a check", PATIENCE_S)
+        shutil.rmtree(case.folder / case.worker_folder("other"), ignore_errors=True)  # a failed query has restored it
+        case.topics.logctl("topic", "delete", topic, "--confirm", topic)
+        wait_until(lambda: topic in (worker.status.changelog_problem or ""), "a warning", PATIENCE_S)
+        assert worker.status.is_state_saved is False
+    with case.worker("one", is_paused=state == "paused") as worker:
+        wait_until(lambda: worker.status.is_state_saved, lambda: f"a changelog: {worker.status}", PATIENCE_S)
+        assert (worker.status.state, worker.status.read, worker.status.changelog_problem) == (state, 1, None)
+    monkeypatch.undo()
+    case.run_until(2, "third")
+    assert case.results() == [("a", 1), ("a", 2)]
+
+
 # -- queries that a release without changelogs has started -------------------------------------------------------------
 
 
@@ -334,6 +408,20 @@ def test_a_query_without_a_changelog_is_rebuilt_from_its_input_and_then_gets_a_c
     case.send(case.s, "a")
     case.run_until(4, "third")
     assert case.results() == [("a", 2), ("a", 3), ("a", 4)]
+
+
+def test_a_paused_query_without_a_changelog_gets_a_changelog_and_writes_no_result(case_of) -> None:
+    case = case_of(WINDOWS)
+    with case.without_changelog():
+        case.send(case.s, "a", "a")
+        case.run_until(2, case.worker_folder("one"))
+    case.topics.expire(case.s)
+    case.send(case.s, "a")
+    with case.worker("one", is_paused=True) as worker:
+        wait_until(lambda: worker.status.is_state_saved, lambda: f"a changelog: {worker.status}", PATIENCE_S)
+    assert (worker.status.read, case.results()) == (2, [("a", 2)])
+    case.run_until(3, "other")
+    assert case.results() == [("a", 2), ("a", 3)]
 
 
 @pytest.mark.parametrize("loss", ["deleted the records before offset 1", "compaction has left 2"])
