@@ -7,7 +7,6 @@ import gc
 import os
 import sys
 
-from logctl import __version__
 from logctl.cli.shell import streams
 
 _OBJECTS_PER_COLLECTION = 20_000
@@ -20,7 +19,9 @@ def main() -> int:
     gc.set_threshold(_OBJECTS_PER_COLLECTION)
     atexit.register(gc.freeze)  # the interpreter's last collection would visit every imported object
     if sys.argv[1:] == ["--version"]:
-        return streams.printed(f"logctl {__version__}\n")
+        from logctl.common.build import this_build
+
+        return streams.printed(f"logctl {this_build()}\n")
     if sys.argv[1:2] == ["__complete"]:
         from logctl.cli.completion.complete import answer
 

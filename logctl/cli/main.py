@@ -16,7 +16,6 @@ from typing import Any, Final
 import typer
 from typer.core import TyperGroup
 
-from logctl import __version__
 from logctl.admin.command_nesting import PARENTS, unnested
 from logctl.admin.plugins import service_commands
 from logctl.cli.shell.exits import Exit, exit_code_for
@@ -211,7 +210,9 @@ def _list_whole_sentences(command: Any) -> None:
 
 def _print_version(is_asked: bool) -> None:
     if is_asked:
-        print(f"logctl {__version__}")
+        from logctl.common.build import this_build
+
+        print(f"logctl {this_build()}")
         raise typer.Exit
 
 

@@ -179,6 +179,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     20005: ("DESCRIBE:CLUSTER", ""),
     20006: ("CLUSTER_ACTION:CLUSTER", ""),
     20007: ("CLUSTER_ACTION:CLUSTER", ""),
+    20008: ("DESCRIBE:CLUSTER", ""),
 }
 
 

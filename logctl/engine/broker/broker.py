@@ -30,6 +30,7 @@ from logctl.engine.broker.replication.replicated_offsets import offset_for_round
 from logctl.engine.broker.replication.throttles import ReplicationQuotas
 from logctl.engine.broker.request import HERE, PARKED, Answer, Request
 from logctl.engine.broker.transactions.coordinator import TransactionCoordinator
+from logctl.engine.broker.uptime import Uptime
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire.api import API
 from logctl.wire.errors import WireError
@@ -91,6 +92,7 @@ class Broker:
         self.cluster_id = cluster_id
         self.settings = settings
         self.metadata = metadata
+        self.uptime = Uptime(metadata)
         self.replicas = replicas
         self.scrubber = Scrubber(self)
         self.cleaner = LogCleaner(replicas, log_event, self.scrubber.ensure_checked, partial(offset_for_round, self))
@@ -260,7 +262,7 @@ class Broker:
             self._transport.ask(leader, "controller", message, done)
 
     def send_to_node(self, node_id: int, lane: str, message: Message, done: Done, timeout_ms: int) -> None:
-        """Send a request to another broker. `done` gets the response, or None."""
+        """Send a request to another node. `done` gets the response, or None."""
         self._transport.ask(node_id, lane, message, done, None, timeout_ms)
 
     def _ask_here(self, message: Message, done: Done) -> None:

@@ -95,6 +95,7 @@ SERVED: Final = (
     20005,  # DescribeDamage
     20006,  # DescribeReplicatedOffset
     20007,  # CheckReplica
+    20008,  # DescribeBuild
 )
 
 SERVED_BY_CONTROLLER: Final = (
@@ -140,6 +141,7 @@ SERVED_BY_CONTROLLER: Final = (
     81,  # RemoveRaftVoter
     82,  # UpdateRaftVoter
     94,  # UnregisterController
+    20008,  # DescribeBuild
 )
 """The APIs of the listeners in controller.listener.names: the quorum, registration of brokers, forwarded requests
 (`forwarding.py`), and tools that are given --bootstrap-controller (KIP-919)."""

@@ -11,13 +11,13 @@ import pytest
 from support.fakes.scripted import ScriptedCluster, topic_id
 from support.fixtures.cli import command, environment, run
 
-from logctl import __version__
+from logctl.common.build import this_build
 from logctl.wire.messages.metadata import MetadataResponse, MetadataResponseBroker, MetadataResponseTopic
 
 
 def test_the_version_is_printed() -> None:
-    assert run("--version") == (0, f"logctl {__version__}\n", "")
-    assert run("--version", "topic").out == f"logctl {__version__}\n"
+    assert run("--version") == (0, f"logctl {this_build()}\n", "")
+    assert run("--version", "topic").out == f"logctl {this_build()}\n"
 
 
 # -- readers that go away ----------------------------------------------------------------------------------------------

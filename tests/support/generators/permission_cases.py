@@ -331,6 +331,7 @@ CASES: Final = (
     _cluster("DESCRIBE", "DescribeDamage", 0),
     _cluster("CLUSTER_ACTION", "DescribeReplicatedOffset", 0),
     _cluster("CLUSTER_ACTION", "CheckReplica", 0),
+    _cluster("DESCRIBE", "DescribeBuild", 0),
 )
 
 

@@ -1,0 +1,89 @@
+"""The builds that running nodes report (DescribeBuild), and what is known of nodes without that API."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final, NamedTuple
+
+from logctl.client.connections import Gathered
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster, refusal
+from logctl.common.build import Build
+from logctl.common.errors import LogctlError
+from logctl.wire import errors
+from logctl.wire.api import BY_NAME
+
+_BEFORE_BUILDS: Final = Build("0.1.0")
+"""Every release without DescribeBuild has this version."""
+
+
+class NodeBuild(NamedTuple):
+    """What a node runs. `build` is None for a node without logctl's APIs, such as Apache Kafka. `uptime_ms`: the time
+    since the node's start. `stable_ms`: the time since then, or since the node last saw a broker register."""
+
+    build: Build | None
+    uptime_ms: int | None = None
+    stable_ms: int | None = None
+
+    def __str__(self) -> str:
+        return "not logctl" if self.build is None else str(self.build)
+
+
+def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -> Gathered:
+    """The NodeBuild of each node, by id; `missing` has the reason for each other node.
+
+    An id that is no live broker is taken for a separate controller, which is asked through a broker. Its reason is
+    NotOffered if that controller or all brokers lack the API.
+    """
+    from logctl.wire.messages.describe_build import DescribeBuildRequest
+
+    wanted = set(node_ids)
+    controllers = sorted(wanted - cluster.brokers.keys())
+    brokers = sorted(cluster.brokers if controllers else wanted)
+    of_brokers = deadline.at_most(deadline.left_s / 2) if controllers else deadline
+    responses, missing = cluster.scatter(dict.fromkeys(brokers, DescribeBuildRequest()), of_brokers)
+    relays = [cluster.address(broker) for broker in responses]
+    if controllers and relays:
+        requests = {
+            voter: (relays[index % len(relays)], DescribeBuildRequest(voter)) for index, voter in enumerate(controllers)
+        }
+        relayed = cluster.client.scatter(requests, deadline)
+        responses, missing = {**responses, **relayed.answers}, {**missing, **relayed.missing}
+    else:
+        missing = {**missing, **{voter: _not_reported(voter) for voter in controllers}}
+    results = {node: _without_api(cluster, node, error) for node, error in missing.items()}
+    results |= {node: _reported(node, response) for node, response in responses.items()}
+    return Gathered(
+        {node: result for node in sorted(wanted) if isinstance(result := results[node], NodeBuild)},
+        {node: result for node in sorted(wanted) if isinstance(result := results[node], LogctlError)},
+    )
+
+
+def nodes_by_build(builds: Mapping[int, NodeBuild]) -> dict[Build, list[int]]:
+    """The ids of the logctl nodes that run each build."""
+    nodes: dict[Build, list[int]] = {}
+    for node_id, node in sorted(builds.items()):
+        if node.build is not None:
+            nodes.setdefault(node.build, []).append(node_id)
+    return nodes
+
+
+def _reported(node_id: int, response: Any) -> NodeBuild | LogctlError:
+    if response.error_code == errors.UNSUPPORTED_VERSION:
+        return _not_reported(node_id)
+    if response.error_code:
+        return refusal(f"cannot read the build of node {node_id}", response.error_code)
+    build = Build(response.version, response.commit, None if response.modified < 0 else bool(response.modified))
+    return NodeBuild(build, response.uptime_ms, response.stable_ms)
+
+
+def _without_api(cluster: Cluster, node_id: int, error: LogctlError) -> NodeBuild | LogctlError:
+    if not isinstance(error, NotOffered) or node_id not in cluster.brokers:
+        return error
+    is_logctl = BY_NAME["DescribeCompaction"].key in cluster.client.versions(cluster.address(node_id))
+    return NodeBuild(_BEFORE_BUILDS if is_logctl else None)
+
+
+def _not_reported(node_id: int) -> NotOffered:
+    return NotOffered(f"node {node_id} does not report its build; that needs logctl 0.4.0 on the node and on a broker")
