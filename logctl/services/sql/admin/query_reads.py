@@ -241,6 +241,6 @@ def _late_advice(query: QueryDefinition) -> str | None:
 
 def _former_rules(query: QueryDefinition) -> list[str]:
     try:
-        return [rule.value for rule in former_rules(query)]
+        return former_rules(query)
     except UsageError:  # the query's state names a statement that cannot be planned
         return []

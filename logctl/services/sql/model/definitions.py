@@ -22,7 +22,7 @@ from logctl.services.sql.model.continuous.plan import (
     SqlColumn,
     SqlRelation,
 )
-from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, FormerRule, QueryRules
+from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, QueryRules
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, query_group
 
 DEFINITIONS_TOPIC: Final = "_logctl_sql_definitions"
@@ -158,12 +158,12 @@ def plan_of(query: QueryDefinition) -> QueryPlan:
     return replanned(query, QueryRules(query.version))._replace(sink=query.sink)
 
 
-def former_rules(query: QueryDefinition) -> list[FormerRule]:
-    """Return the rules by which the query differs from a new definition with the same text. Raises UsageError."""
+def former_rules(query: QueryDefinition) -> list[str]:
+    """Describe the rules by which the query differs from a new definition with the same text. Raises UsageError."""
     rules = QueryRules(query.version)
     if query.version != CURRENT_VERSION:
         replanned(query, rules)
-    return [rule for rule in FormerRule if rule in rules.kept]
+    return rules.sentences()
 
 
 def replanned(query: QueryDefinition, rules: QueryRules) -> QueryPlan:

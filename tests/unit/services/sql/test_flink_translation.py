@@ -24,6 +24,7 @@ from logctl.services.sql.model.ksql.functions import FUNCTIONS
 from logctl.services.sql.model.ksql.parsing import parse_statement
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation
+from logctl.services.sql.model.ksql.rules import FIRST_VERSION, QueryRules
 
 CONNECTION = FlinkConnection("broker:9092")
 DECLARATIONS = [
@@ -110,6 +111,22 @@ def test_a_field_inside_an_array_needs_one_spelling() -> None:
     assert "`parts` ARRAY<ROW<`partNo` INT>>" in program(text, b'{"parts": [{"partNo": 1}]}').definitions[0]
     with pytest.raises(UsageError, match=r"spelled both 'partNo' and 'partno'"):
         program(text, b'{"parts": [{"partNo": 1}, {"partno": 2}]}')
+
+
+@pytest.mark.parametrize(
+    ("expression", "former"),
+    [
+        ("REPLACE(id, id, 'x')", "= '' AND"),
+        ("ARRAY_CONTAINS(ARRAY[n], n)", "IS NOT NULL AND ARRAY_CONTAINS"),
+        ("ROUND(n, -1)", "CAST(ROUND("),
+        ("CAST(id AS BOOLEAN)", "AS BOOLEAN)"),
+    ],
+)
+def test_a_query_of_the_first_version_keeps_its_translation(expression: str, former: str) -> None:
+    text, readings = f"STREAM r AS SELECT id, {expression} AS x FROM s", {"s": TopicReading(FieldSpellings([]))}
+    planned = plan_query(parse_statement(f"CREATE {text}"), RELATIONS, QueryRules(FIRST_VERSION))
+    assert former in insert_program(planned, readings, CONNECTION, "prefix").statement
+    assert former not in program(text).statement
 
 
 def test_names_and_literals_stay_text() -> None:

@@ -348,10 +348,9 @@ def test_a_pattern_in_a_column_means_the_same_as_a_literal(database, pattern):
     ("text", "rule", "value", "type_"),
     [
         ("NOT note = 'a'", FormerRule.NULL_COMPARISONS, None, "BOOLEAN"),
-        ("CASE WHEN note = 'a' OR weight > 0.5 THEN 1 END", None, 1, "INTEGER"),
+        ("CASE WHEN note = 'a' OR price > 0.5 THEN 1 END", None, 1, "INTEGER"),
         ("id || note", FormerRule.NULL_CONCATENATION, None, "VARCHAR"),
         ("CAST(1e10 AS STRING)", FormerRule.DOUBLE_TEXT, "10000000000.0", "VARCHAR"),
-        ("EXTRACTJSONFIELD('[null]', '$[0]')", FormerRule.JSON_NULL, None, "VARCHAR"),
         ("ROUND(amount)", FormerRule.ROUNDED_INT, 7, "INTEGER"),
         ("REGEXP_EXTRACT('[a-z]', id)", None, "o", "VARCHAR"),
         (
@@ -384,6 +383,66 @@ def test_a_class_that_java_and_re2_read_differently_is_refused_in_a_new_query(da
         (former,),
         {FormerRule.RE2_CLASSES},
     )
+
+
+FORMER_RESULTS = [
+    ("ROUND", "ARRAY[ROUND(0.15e0, 1), ROUND(-2.5), ROUND(-2.55, 1), ROUND(-15, -1)]", [0.1, -3, -2.6, -20]),
+    ("TRUNC", "TRUNC(0.29e0, 2)", 0.28),
+    ("LOG", "LOG(1, 2)", math.inf),
+    ("GEO_DISTANCE", "GEO_DISTANCE(91, 0, 91, 0, 'miles')", 0),
+    ("ARRAY_CONTAINS", "ARRAY_CONTAINS(tags, note)", False),
+    ("ARRAY_JOIN", "ARRAY_JOIN(ARRAY[1e10, 1e0], '-')", "10000000000.0-1.0"),
+    ("SLICE", "SLICE(tags, 4, 9)", ["b"]),
+    ("UCASE", "UCASE('ß')", "ẞ"),
+    ("INITCAP", "INITCAP(' 12 ')", " 12 "),
+    ("REPLACE", "REPLACE(id, '', 'x')", "o1"),
+    ("INSTR", "INSTR('', '')", 1),
+    ("SPLIT", "SPLIT('', '')", []),
+    ("REGEXP_EXTRACT_ALL", "REGEXP_EXTRACT_ALL(id, 'x', 1)", []),
+    (
+        "REGEXP_SPLIT_TO_ARRAY",
+        "ARRAY[REGEXP_SPLIT_TO_ARRAY('a,', ',?'), REGEXP_SPLIT_TO_ARRAY(id, note)]",
+        [["a", "", ""], None],
+    ),
+    ("MASK", "MASK(id, 'X', 'yz', '', '-')", "y"),
+    ("MASK_LEFT", "MASK_LEFT(id, 1, 'X', 'yz', 'n', '-')", "y1"),
+    ("TO_BYTES", "TO_BYTES('F', 'hex')", b"\x0f"),
+    ("FROM_BYTES, TO_BYTES", "FROM_BYTES(TO_BYTES('FF', 'hex'), 'utf8')", None),
+    ("EXTRACTJSONFIELD", """EXTRACTJSONFIELD('{"a":[1.50]}', '$.a[0]')""", "1.5"),
+    ("EXTRACTJSONFIELD", "ARRAY[EXTRACTJSONFIELD('[null]', '$[0]'), EXTRACTJSONFIELD('1 x', '$')]", [None, None]),
+    ("IS_JSON_STRING", "IS_JSON_STRING('1 x')", False),
+    (
+        "JSON_ARRAY_LENGTH, JSON_KEYS",
+        "ARRAY[JSON_ARRAY_LENGTH('[1] x'), ARRAY_LENGTH(JSON_KEYS('{} x'))]",
+        [None, None],
+    ),
+    ("TO_JSON_STRING", "TO_JSON_STRING(STRUCT(z := 1, a := placed))", '{"Z":1,"A":"2024-07-01T10:30:05.123"}'),
+    ("URL_EXTRACT_HOST", "URL_EXTRACT_HOST('http://a_b/c d')", "a_b"),
+    ("URL_EXTRACT_PARAMETER", "URL_EXTRACT_PARAMETER('http://a/?b', 'b')", None),
+    ("URL_DECODE_PARAM, URL_ENCODE_PARAM", "ARRAY[URL_ENCODE_PARAM('~'), URL_DECODE_PARAM('%')]", ["~", "%"]),
+    ("FORMAT_TIMESTAMP", "FORMAT_TIMESTAMP(placed, 'HH z')", "10 UTC"),
+    ("DATESUB", "DATESUB(HOURS, 1, CAST(placed AS DATE))", date(2024, 7, 1)),
+    ("CONVERT_TZ", "CONVERT_TZ(FROM_UNIXTIME(1774746000000), 'Europe/Berlin', 'UTC')", datetime(2026, 3, 29)),
+    ("CAST(STRING AS BOOLEAN)", "CAST('a%' AS BOOLEAN)", None),
+    ("CAST(STRING AS BOOLEAN)", "CAST(ARRAY['1'] AS ARRAY<BOOLEAN>)", [True]),
+    ("CAST(STRING AS DOUBLE)", "CAST('inf' AS DOUBLE)", math.inf),
+    ("CAST(STRING AS DATE)", "CAST('2024' AS DATE)", None),
+    ("CAST(TIME AS STRING)", "CAST(CAST('10:30' AS TIME) AS STRING)", "10:30:00"),
+    ("comparisons with NaN", "CASE WHEN SQRT(-1) > weight THEN 1 END", 1),
+    ("comparisons of maps", "MAP('a' := 1, 'b' := 2) = MAP('b' := 2, 'a' := 1)", False),
+    ("MAP", "MAP(id := 1, 'o1' := 2)", None),
+    (None, "PARSE_TIMESTAMP('2026-02-30', 'yyyy-MM-dd')", None),
+    (None, "ARRAY[STRINGTODATE('30/02/85', 'dd/MM/yy'), STRINGTODATE('03/02/85', 'dd/MM/yy')]", [None, 42037]),
+]
+
+
+@pytest.mark.parametrize(("names", "text", "value"), FORMER_RESULTS)
+def test_a_query_of_the_first_version_keeps_the_results_of_its_functions_and_names_them(database, names, text, value):
+    rules = QueryRules(FIRST_VERSION)
+    output = plan_query(parse_statement(f"SELECT {text} AS x FROM orders EMIT CHANGES"), RELATIONS, rules).outputs[0]
+    results = database.execute(f"SELECT TRY({output.sql}), TRY({compiled(text).sql}) FROM l").fetchone()
+    assert results[0] == value != results[1]
+    assert names is None or rules.sentences()[-1] == f"{FormerRule.FUNCTIONS.value} {names}."
 
 
 @pytest.mark.parametrize(("version", "names"), [(1, "ID, CITY, N_7"), (2, "ID_1, CITY, N")])

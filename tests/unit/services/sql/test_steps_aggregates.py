@@ -208,6 +208,13 @@ def test_emptied_group_follows_having(start):
 # ---- stored queries -----------------------------------------------------------------------------------------------
 
 
+def test_first_version_keeps_the_binary_order_of_strings_and_bytes(tmp_path):
+    planned, kept = first_version_plan("MIN(s), MAX(b)")
+    assert kept == {FormerRule.FUNCTIONS}
+    rows = SteppedQuery(planned, tmp_path).rows(row(s="\uffff", b="/w=="), row(s="\U0001f600", b="AQ=="))
+    assert rows == [("a", "\uffff", b"\xff")]
+
+
 def test_first_version_keeps_null_sums_and_deletes_an_emptied_group(tmp_path):
     planned, kept = first_version_plan("COUNT(*), SUM(n), AVG(n)", "t")
     assert kept == {FormerRule.NULL_SUM, FormerRule.EMPTY_GROUP_DELETED}

@@ -184,7 +184,7 @@ def _sort_key(sql: str, type_: str) -> str:
 
 
 def _extreme(call: AggregateCall, value: _Argument) -> Accumulator:
-    key = _sort_key("{0}", value.type)
+    key = "{0}" if call.has_binary_order else _sort_key("{0}", value.type)
     merge = call.function + "({0})" if key == "{0}" else f"arg_{call.function.lower()}({{0}}, {key})"
     extreme = StateColumn(f"{value.name}_extreme", value.type, value.name, merge)
     return Accumulator([extreme], extreme.name)

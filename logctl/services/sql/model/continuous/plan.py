@@ -162,7 +162,8 @@ class TimeWindow(NamedTuple):
 class AggregateCall(NamedTuple):
     """`argument`: None for COUNT(*), and a struct if the function takes several values. `type`: of the result.
     `limit`: the N of TOPK and the like. `keeps_nulls`: a `_BY_OFFSET` function was told not to ignore nulls.
-    `is_null_without_values`: SUM or AVG of no values is null instead of 0."""
+    `is_null_without_values`: SUM or AVG of no values is null instead of 0.
+    `has_binary_order`: MIN or MAX compares unsigned bytes, and strings as UTF-8."""
 
     function: AggregateFunction
     argument: SqlExpression | None
@@ -170,6 +171,7 @@ class AggregateCall(NamedTuple):
     limit: int | None = None
     keeps_nulls: bool = False
     is_null_without_values: bool = False
+    has_binary_order: bool = False
 
     @property
     def is_ordered(self) -> bool:

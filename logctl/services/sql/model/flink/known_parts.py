@@ -24,7 +24,7 @@ TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
         "is_as_of",
     ),
     "TimeWindow": ("size_ms", "advance_ms", "grace_ms"),
-    "AggregateCall": ("function", "argument", "type", "is_null_without_values"),
+    "AggregateCall": ("function", "argument", "type", "is_null_without_values", "has_binary_order"),
 }  # fmt: skip
 """By class: the fields that the translation carries out, or that do not change a job."""
 REFUSED_FIELDS: Final[Mapping[str, str]] = {

@@ -57,6 +57,12 @@ _TEMPLATES: Final[dict[tuple[str, int | None], str]] = {
     ("FORMAT_TIMESTAMP", 2): "DATE_FORMAT({0}, {1})",
 }
 """By name and number of arguments; None for any number. `literal`: the last argument, which is a string literal."""
+_FORMER_TEMPLATES: Final = {
+    "REPLACE": "CASE WHEN {1} = '' AND {2} IS NOT NULL THEN {0} ELSE REPLACE({all}) END",
+    "ARRAY_CONTAINS": "COALESCE({1} IS NOT NULL AND ARRAY_CONTAINS({all}), FALSE)",
+    "ROUND": "ROUND({all})",
+}
+"""For a query of version 1. Its ROUND of a DOUBLE without places is that of a new query."""
 TRANSLATED_FUNCTIONS: Final = frozenset({name for name, _ in _TEMPLATES} | {"CONCAT", "GREATEST", "LEAST", "ROUND"})
 
 
@@ -132,7 +138,7 @@ class KsqlTranslator(FlinkTranslator):
             return f"REPLACE({cast(value, target)}, ' ', 'T')"
         if (source, target) == ("TIMESTAMP", "DATE"):  # Flink rounds towards 1970
             value = f"FLOOR({value} TO DAY)"
-        if (source, target) == ("VARCHAR", "BOOLEAN"):
+        if (source, target) == ("VARCHAR", "BOOLEAN") and not node.meta.get("is_first_version"):
             return f"(LOWER(TRIM({value})) IN ('t', 'tr', 'tru', 'true', 'y', 'ye', 'yes'))"
         if source == "VARCHAR":
             if target in type_rules.INTEGER_TYPES:  # Flink would cut off a fraction
@@ -186,6 +192,9 @@ class KsqlTranslator(FlinkTranslator):
         if name in ("GREATEST", "LEAST"):
             first = f"COALESCE({', '.join(values)})"
             return first if len(values) == 1 else f"{name}({', '.join(f'COALESCE({one}, {first})' for one in values)})"
+        is_whole_double = [*map(_type, node.expressions)] == ["DOUBLE"]
+        if node.meta.get("is_first_version") and name in _FORMER_TEMPLATES and not is_whole_double:
+            return _FORMER_TEMPLATES[name].format(*values, all=", ".join(values))
         if name == "ROUND":
             return rounded(*values, is_double=_type(node.expressions[0]) == "DOUBLE")
         template = _TEMPLATES.get((name, len(values))) or _TEMPLATES.get((name, None))

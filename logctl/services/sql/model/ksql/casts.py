@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -15,7 +15,7 @@ from logctl.services.sql.model.expression_text import filled, unless
 from logctl.services.sql.model.ksql.expression_parser import cast_node
 from logctl.services.sql.model.ksql.literals import instant_ms, time_literal
 from logctl.services.sql.model.ksql.refusals import refusal
-from logctl.services.sql.model.ksql.rules import QueryRules
+from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.statements import TextPosition
 from logctl.services.sql.model.ksql.type_rules import (
     INTEGER_TYPES,
@@ -60,6 +60,12 @@ _SPECIAL_CASTS: Final = {
     **{("VARCHAR", type_): (f"CAST(regexp_replace({{0}}, '[._a-zA-Z]', '?') AS {type_})",) for type_ in INTEGER_TYPES},
 }
 """The templates that are applied in turn."""
+_FORMER_CASTS: Final = {
+    **dict.fromkeys((("VARCHAR", target) for target in ("BOOLEAN", "DOUBLE", "DECIMAL", "DATE")), "CAST({0} AS {1})"),
+    ("VARCHAR", "TIMESTAMP"): "epoch_ms(epoch_ms(CAST({0} AS TIMESTAMPTZ)))",
+    **dict.fromkeys((("DOUBLE", "DECIMAL"), ("TIME", "VARCHAR"), ("DECIMAL", "VARCHAR")), "CAST({0} AS {1})"),
+}
+"""By the types' families: the casts whose results have changed since version 1 of a query's definition."""
 _DOUBLE_DIGITS: Final = 15
 
 
@@ -126,6 +132,8 @@ def cast_sql(sql: str, source: str, target: str, rules: QueryRules | None = None
     """CAST with KSQL's meaning, or None if KSQL has no such cast."""
     if source == target:
         return sql
+    if former := rules and _former_cast_sql(sql, source, target, rules):
+        return former
     if (source, target) in _SPECIAL_CASTS:
         for template in _SPECIAL_CASTS[source, target]:
             sql = filled(template, sql)
@@ -133,13 +141,25 @@ def cast_sql(sql: str, source: str, target: str, rules: QueryRules | None = None
     if target == "VARCHAR" and source != "BLOB":
         return value_text(sql, source, rules or QueryRules())
     if is_nested(source):
-        return _nested_cast_sql(sql, source, target, rules, depth) if family(source) == family(target) else None
+
+        def cast_part(value: str, part_source: str, part_target: str, part_depth: int) -> str | None:
+            return cast_sql(value, part_source, part_target, rules, part_depth)
+
+        return nested_cast_sql(sql, source, target, cast_part, depth) if family(source) == family(target) else None
     if target in INTEGER_TYPES and family(source) in ("DOUBLE", "DECIMAL"):
         return f"CAST(trunc({sql}) AS {target})"
     if family(target) == "DECIMAL" and source in ("VARCHAR", "DOUBLE"):
         return _decimal_cast_sql(sql, source, target)
     is_plain = source == NULL_TYPE or (is_number(source) and is_number(target))
     return f"CAST({sql} AS {target})" if is_plain else None
+
+
+def _former_cast_sql(sql: str, source: str, target: str, rules: QueryRules) -> str | None:
+    template = _FORMER_CASTS.get((family(source), family(target)))
+    if template is None or (family(source) == "DECIMAL" and len(set(decimal_digits(source))) > 1):
+        return None
+    name = f"CAST({ksql_type_name(family(source))} AS {ksql_type_name(family(target))})"
+    return template.format(sql, target) if rules.keeps(FormerRule.FUNCTIONS, name) else None
 
 
 def _decimal_cast_sql(sql: str, source: str, target: str) -> str:
@@ -151,13 +171,16 @@ def _decimal_cast_sql(sql: str, source: str, target: str) -> str:
     return f"CAST(CAST({text} AS {decimal_type(precision + 1, scale)}) AS {target})"
 
 
-def _nested_cast_sql(sql: str, source: str, target: str, rules: QueryRules | None, depth: int) -> str | None:
+def nested_cast_sql(
+    sql: str, source: str, target: str, cast_part: Callable[[str, str, str, int], str | None], depth: int
+) -> str | None:
+    """Convert each element, value or field with `cast_part`, which takes its text, both types and its depth."""
     item = f"_item{depth}"
     if family(source) == "STRUCT":
         known, fields = struct_fields(source), []
         for name, type_ in struct_fields(target).items():
             value = f"struct_extract({item}, {quote_text(name)})" if name in known else "NULL"
-            converted = cast_sql(value, known.get(name, NULL_TYPE), type_, rules, depth + 1)
+            converted = cast_part(value, known.get(name, NULL_TYPE), type_, depth + 1)
             if converted is None:
                 return None
             fields.append(f"{quote_name(name)} := {converted}")
@@ -165,7 +188,7 @@ def _nested_cast_sql(sql: str, source: str, target: str, rules: QueryRules | Non
         return f"list_transform([{sql}], lambda {item}: {packed})[1]"
     is_array = family(source) == "ARRAY"
     value = item if is_array else f"struct_extract({item}, 'value')"
-    converted = cast_sql(value, element_type(source), element_type(target), rules, depth + 1)
+    converted = cast_part(value, element_type(source), element_type(target), depth + 1)
     if converted is None:
         return None
     if is_array:

@@ -37,7 +37,7 @@ _BOOLEANS: Final = {
 def comparison(node: exp.Expr, operands: Sequence[SqlExpression], rules: QueryRules) -> SqlExpression:
     """Compile a comparison, BETWEEN or IN."""
     is_ordered = type(node) in (*_ORDERINGS, exp.Between)
-    operands = comparable(operands, is_ordered=is_ordered)
+    operands = comparable(operands, rules, is_ordered=is_ordered)
     if isinstance(node, exp.In):
         choices = ", ".join(operand.sql for operand in operands[1:])
         test = f"({operands[0].sql} IN ({choices}))"
@@ -48,7 +48,8 @@ def comparison(node: exp.Expr, operands: Sequence[SqlExpression], rules: QueryRu
             "{0} BETWEEN {1} AND {2}" if isinstance(node, exp.Between) else f"{{0}} {COMPARISONS[type(node)]} {{1}}"
         )
         for number, operand in enumerate(operands):
-            if operand.type == "DOUBLE" and not isinstance(operand.tree, exp.Literal):  # DuckDB orders NaN last
+            may_be_nan = operand.type == "DOUBLE" and not isinstance(operand.tree, exp.Literal)
+            if may_be_nan and not rules.keeps(FormerRule.FUNCTIONS, "comparisons with NaN"):  # DuckDB orders NaN last
                 template += f" AND NOT isnan({{{number}}})"
         test = filled(f"({template})", *(operand.sql for operand in operands))
     if _only_selects(node) or _has_arithmetic(operands) or rules.keeps(FormerRule.NULL_COMPARISONS):
@@ -74,13 +75,15 @@ def _only_selects(node: exp.Expr) -> bool:
     return bool(node.meta.get("is_condition"))
 
 
-def comparable(operands: Sequence[SqlExpression], *, is_ordered: bool) -> list[SqlExpression]:
+def comparable(operands: Sequence[SqlExpression], rules: QueryRules, *, is_ordered: bool) -> list[SqlExpression]:
     if any(isinstance(operand.tree, exp.Column) and operand.tree.name in TIME_COLUMNS for operand in operands):
         operands = [as_time(operand, "BIGINT") for operand in operands]
     operands = unified(operands, "The compared values")
     if is_ordered and types.is_nested(operands[0].type):
         raise refusal_at(operands[0], f"Values of type {family(operands[0].type)} cannot be compared with < or >.")
-    return [operand._replace(sql=_with_sorted_maps(operand.sql, operand.type)) for operand in operands]
+    ordered = [operand._replace(sql=_with_sorted_maps(operand.sql, operand.type)) for operand in operands]
+    has_maps = ordered[0].sql != operands[0].sql
+    return operands if has_maps and rules.keeps(FormerRule.FUNCTIONS, "comparisons of maps") else ordered
 
 
 def _with_sorted_maps(sql: str, type_: str) -> str:

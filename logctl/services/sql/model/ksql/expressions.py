@@ -183,8 +183,8 @@ class _Compiler:
         if node.this is None:
             subject, tests = "", [self._condition(branch.this, "WHEN") for branch in branches]
         else:
-            compared = comparable(self.each([node.this, *(branch.this for branch in branches)]), is_ordered=False)
-            subject, *tests = (operand.sql for operand in compared)
+            operands = self.each([node.this, *(branch.this for branch in branches)])
+            subject, *tests = (operand.sql for operand in comparable(operands, self._rules, is_ordered=False))
         values = [branch.args["true"] for branch in branches] + ([] if default is None else [default])
         results = unified(self.each(values), "The results of CASE")
         parts = [f"WHEN {test} THEN {result.sql}" for test, result in zip(tests, results, strict=False)]
@@ -193,6 +193,7 @@ class _Compiler:
 
     def cast(self, node: exp.Cast) -> SqlExpression:
         operand, target = self.compile(node.this), node.meta["type"]
+        node.meta["is_first_version"] = self._rules.is_first_version
         sql = cast_sql(operand.sql, operand.type, target, self._rules)
         if sql is None:
             message = f"CAST from {ksql_type_name(operand.type)} to {ksql_type_name(target)} is not supported."
@@ -231,7 +232,8 @@ class _Compiler:
             raise refusal(node, "A MAP with keys other than STRING is not supported.")
         nodes = node.args["keys"].expressions
         has_unique_keys = len({key.name for key in nodes if key.is_string}) == len(nodes)
-        sql = f"map({keys.sql}, {values.sql})" if has_unique_keys else zipped_map(keys.sql, values.sql)
+        is_plain = has_unique_keys or self._rules.keeps(FormerRule.FUNCTIONS, "MAP")
+        sql = f"map({keys.sql}, {values.sql})" if is_plain else zipped_map(keys.sql, values.sql)
         return SqlExpression(sql, types.map_type(types.element_type(values.type)))
 
     def struct(self, node: exp.Struct) -> SqlExpression:

@@ -14,6 +14,7 @@ from logctl.services.sql.model.ksql.array_functions import ARRAY_FUNCTIONS
 from logctl.services.sql.model.ksql.bytes_functions import BYTES_FUNCTIONS
 from logctl.services.sql.model.ksql.casts import widened
 from logctl.services.sql.model.ksql.expression_parser import LAMBDA_FUNCTIONS
+from logctl.services.sql.model.ksql.former_functions import former_sql
 from logctl.services.sql.model.ksql.json_functions import JSON_FUNCTIONS
 from logctl.services.sql.model.ksql.refusals import refusal, spelling_hint
 from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
@@ -77,10 +78,11 @@ def call_function(
     is_rounded_int = name in ("ROUND", "TRUNC") and [argument.type for argument in arguments] == ["INTEGER"]
     if is_rounded_int and not rules.keeps(FormerRule.ROUNDED_INT):
         arguments = [widened(arguments[0], "BIGINT")]
+    node.meta["is_first_version"] = rules.is_first_version
     if name == "EXTRACTJSONFIELD":
         node.meta["writes_json_null"] = not rules.keeps(FormerRule.JSON_NULL)
     for form in FUNCTIONS[name]:
-        if result := form.apply(name, arguments, rules):
+        if result := form.apply(name, arguments, rules, former_sql):
             return result
     given = ", ".join(ksql_type_name(argument.type) for argument in arguments)
     forms = " or ".join(f"{name}({', '.join(form.parameters.split())})" for form in FUNCTIONS[name])

@@ -14,7 +14,6 @@ from logctl.services.sql.model.database import quote_text
 from logctl.services.sql.model.expression_text import filled, once, unless
 from logctl.services.sql.model.ksql.array_functions import map_of
 from logctl.services.sql.model.ksql.casts import refusal_at, string_literal
-from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 from logctl.services.sql.model.ksql.type_rules import INTEGER_TYPES, NULL_TYPE
 from logctl.services.sql.model.ksql.value_texts import json_text
@@ -88,7 +87,7 @@ def _pointer(path: SqlExpression) -> str:
     return quote_text("".join("/" + name.replace("~", "~0").replace("/", "~1") for name in names) or "$")
 
 
-def _extract_field(rules: QueryRules, text: SqlExpression, path: SqlExpression) -> str:
+def _extract_field(text: SqlExpression, path: SqlExpression) -> str:
     """Most documents are valid and most fields hold no fraction, so the document is rewritten only for the others."""
 
     def field(value: str, pointer: str) -> str:
@@ -98,8 +97,7 @@ def _extract_field(rules: QueryRules, text: SqlExpression, path: SqlExpression) 
         needs_rewriting = f"CASE WHEN {{0}} IS NULL THEN NOT json_valid({{1}}) ELSE {has_fraction} END"
         return filled(f"CASE WHEN {needs_rewriting} THEN {{2}} ELSE {{0}} END", plain, value, exact)
 
-    json = once(text.sql, lambda value: once(_pointer(path), lambda pointer: field(value, pointer)))
-    return _content(f"nullif({json}, 'null')" if rules.keeps(FormerRule.JSON_NULL) else json)
+    return _content(once(text.sql, lambda value: once(_pointer(path), lambda pointer: field(value, pointer))))
 
 
 def _items(document: str) -> str:
@@ -162,7 +160,7 @@ def _json_items(text: SqlExpression) -> str:
 
 
 JSON_FUNCTIONS: Final[dict[str, list[Form]]] = {
-    "EXTRACTJSONFIELD": [Form("STRING STRING", "VARCHAR", _extract_field, takes_rules=True)],
+    "EXTRACTJSONFIELD": [Form("STRING STRING", "VARCHAR", _extract_field)],
     "IS_JSON_STRING": [Form("STRING", "BOOLEAN", lambda text: f"{_valid(text.sql)} IS NOT NULL")],
     "JSON_ARRAY_CONTAINS": [Form("STRING ANY", "BOOLEAN", _array_contains)],
     "JSON_ARRAY_LENGTH": [Form("STRING", "INTEGER", lambda text: _of_type("ARRAY", text, "json_array_length({0})"))],

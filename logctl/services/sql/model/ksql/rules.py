@@ -55,16 +55,26 @@ class FormerRule(Enum):
     LENIENT_TIMES = "A text such as 2024-3-1 fits the pattern yyyy-MM-dd; a new query parses as strictly as Java."
     RE2_CLASSES = "[ and && in a character class have RE2's meaning; a new query refuses them."
 
+    FUNCTIONS = "For some values, a new query gives other results from"
+
 
 class QueryRules:
     """The rules for planning one statement. `kept`: the former rules that have affected the plan."""
 
     def __init__(self, version: int = CURRENT_VERSION) -> None:
-        self._version = version
+        self.is_first_version = version == FIRST_VERSION
         self.kept: set[FormerRule] = set()
+        self._functions: set[str] = set()
 
-    def keeps(self, rule: FormerRule) -> bool:
-        """Return whether the former rule applies. Call this only where the rule affects the statement."""
-        if self._version == FIRST_VERSION:
+    def keeps(self, rule: FormerRule, function: str = "") -> bool:
+        """Return whether the former rule applies. Call this only where the rule affects the statement. `function`: the
+        function, cast or operator, for the rule FUNCTIONS."""
+        if self.is_first_version:
             self.kept.add(rule)
-        return self._version == FIRST_VERSION
+            self._functions.add(function)
+        return self.is_first_version
+
+    def sentences(self) -> list[str]:
+        """Return the descriptions of the kept rules."""
+        functions = f" {', '.join(sorted(self._functions - {''}))}."
+        return [rule.value + functions * (rule is FormerRule.FUNCTIONS) for rule in FormerRule if rule in self.kept]

@@ -150,6 +150,9 @@ class GroupScope:
         call = call_aggregate(node, lambda value: compile_expression(value, self._rows), is_over_table=is_over_table)
         if call.function in ("SUM", "AVG") and self.rules.keeps(FormerRule.NULL_SUM):
             call = call._replace(is_null_without_values=True)
+        is_text_extreme = call.function in ("MIN", "MAX") and call.type in ("VARCHAR", "BLOB")
+        if is_text_extreme and self.rules.keeps(FormerRule.FUNCTIONS, call.function):
+            call = call._replace(has_binary_order=True)
         key = call._replace(argument=call.argument and call.argument._replace(tree=None))
         if key not in self._slots:
             self._slots[key] = _slot(f"a{len(self.aggregates)}", call.type)

@@ -39,8 +39,14 @@ class FunctionForm(NamedTuple):
     sql: str | Callable[..., str]
     takes_rules: bool = False
 
-    def apply(self, name: str, arguments: Sequence[SqlExpression], rules: QueryRules) -> SqlExpression | None:
-        """None if the arguments do not fit."""
+    def apply(
+        self,
+        name: str,
+        arguments: Sequence[SqlExpression],
+        rules: QueryRules,
+        former_sql: Callable[[str, Sequence[SqlExpression], QueryRules], str | None],
+    ) -> SqlExpression | None:
+        """None if the arguments do not fit. A text from `former_sql` replaces the form's own."""
         kinds = self.parameters.removesuffix("...").split()
         if self.parameters.endswith("..."):
             kinds += kinds[-1:] * (len(arguments) - len(kinds))
@@ -55,7 +61,9 @@ class FunctionForm(NamedTuple):
             next(same) if kind == "SAME" else widened(argument, SIMPLE_TYPES.get(kind, argument.type))
             for kind, argument in pairs
         ]
-        if isinstance(self.sql, str):
+        if former := former_sql(name, arguments, rules):
+            sql = former
+        elif isinstance(self.sql, str):
             sql = filled(self.sql, *(argument.sql for argument in arguments))
         else:
             sql = self.sql(rules, *arguments) if self.takes_rules else self.sql(*arguments)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from logctl.services.sql.model.continuous.plan import SqlExpression
@@ -15,13 +16,14 @@ from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.signatures import MAX_BUILT_LENGTH, duckdb_refusal
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 
-_URL: Final = (
+URL_PATTERN: Final = (
     r"^(?:([^:/?#]+):)?(?://(?:[^/?#@]*@)?(\[[^\]]*\]|[^/?#:]*)(?::([0-9]*))?)?([^?#]*)(?:\?([^#]*))?(?:#(.*))?"
 )
-_URL_GROUPS: Final = {"PROTOCOL": 1, "HOST": 2, "PORT": 3, "PATH": 4, "QUERY": 5, "FRAGMENT": 6}
+URL_GROUPS: Final = {"PROTOCOL": 1, "HOST": 2, "PORT": 3, "PATH": 4, "QUERY": 5, "FRAGMENT": 6}
 _BAD_ESCAPE: Final = "%(?:.?$|[^0-9a-fA-F]|.[^0-9a-fA-F])"
 _BAD_URL: Final = rf'[\x00-\x20"<>\\^`{{|}}]|#.*#|^[^:/?#]*:(?://)?$|^(?:[^a-zA-Z/?#][^/?#]*)?:|{_BAD_ESCAPE}'
 _OPAQUE_URL: Final = "^[^:/?#]+:[^/]"  # such as mailto:a@example.org
+PARTIAL_MASKS: Final = ("MASK_LEFT", "MASK_RIGHT", "MASK_KEEP_LEFT", "MASK_KEEP_RIGHT")
 _REPLACEMENT_PART: Final = r"\\.|\$[0-9]|."
 
 
@@ -103,27 +105,34 @@ def _split_to_map(text: SqlExpression, between_entries: SqlExpression, in_entry:
     return map_of(filled(entries, text.sql, between_entries.sql, in_entry.sql))
 
 
-def _masked(text: str, masks: tuple[SqlExpression, ...]) -> str:
+def masked(text: str, masks: Sequence[str]) -> str:
     """`masks`: for upper case, lower case, digits and all else. NULL leaves those characters as they are."""
-    upper, lower, digit, other = [mask.sql for mask in masks] or ["'X'", "'x'", "'n'", "'-'"]
+    upper, lower, digit, other = masks or ["'X'", "'x'", "'n'", "'-'"]
     tests = {r"\p{Lu}": upper, r"\p{Ll}": lower, r"\p{Nd}": digit}
     branches = " ".join(f"WHEN regexp_matches(_c, '{pattern}') THEN {mask}" for pattern, mask in tests.items())
     character = f"coalesce(CASE WHEN _c = '' THEN '' {branches} ELSE {other} END, _c)"
-    masked = f"array_to_string(list_transform(string_split({text}, ''), lambda _c: {character}), '')"
+    return f"array_to_string(list_transform(string_split({text}, ''), lambda _c: {character}), '')"
+
+
+def _checked_mask(text: str, masks: Sequence[SqlExpression]) -> str:
+    sql = masked(text, [mask.sql for mask in masks])
     is_invalid = " OR ".join(f"length({mask.sql}) <> 1" for mask in masks)
-    return unless(is_invalid, masked, "a mask must be one character") if masks else masked
+    return unless(is_invalid, sql, "a mask must be one character") if masks else sql
 
 
-def _partial_mask(*, counts_from_left: bool, masks_left: bool) -> list[Form]:
+def partly_masked(name: str, mask: Callable[[str, Sequence[SqlExpression]], str]) -> Callable[..., str]:
+    """Return the function that writes a call of one of PARTIAL_MASKS."""
+    counts_from_left, masks_left = name.endswith("LEFT"), name in ("MASK_LEFT", "MASK_KEEP_RIGHT")
+
     def sql(text: SqlExpression, count: SqlExpression, *masks: SqlExpression) -> str:
         # A negative count gives null, so that no text is shown unmasked by mistake.
         length = f"CASE WHEN {count.sql} >= 0 THEN CAST({count.sql} AS BIGINT) END"
         cut = length if counts_from_left else f"length(_s) - length(right(_s, {length}))"
         left, right = f"left(_s, {cut})", f"substring(_s, {cut} + 1)"
-        joined = f"{_masked(left, masks)} || {right}" if masks_left else f"{left} || {_masked(right, masks)}"
+        joined = f"{mask(left, masks)} || {right}" if masks_left else f"{left} || {mask(right, masks)}"
         return f"list_transform([{text.sql}], lambda _s: {joined})[1]"
 
-    return [Form("STRING INT" + masks, "VARCHAR", sql) for masks in ("", " STRING" * 4)]
+    return sql
 
 
 def _url_part(url: str, part: str) -> str:
@@ -131,11 +140,9 @@ def _url_part(url: str, part: str) -> str:
 
     def extract(name: str) -> str:
         def group(part: str) -> str:
-            return f"regexp_extract_all({name}, {quote_text(_URL)}, {_URL_GROUPS[part]})[1]"
+            return f"regexp_extract_all({name}, {quote_text(URL_PATTERN)}, {URL_GROUPS[part]})[1]"
 
-        value = (
-            f"nullif({group(part)}, '')" if _URL_GROUPS[part] < _URL_GROUPS["PATH"] else f"url_decode({group(part)})"
-        )
+        value = f"nullif({group(part)}, '')" if URL_GROUPS[part] < URL_GROUPS["PATH"] else f"url_decode({group(part)})"
         if part in ("HOST", "PORT"):
             value = rf"CASE WHEN regexp_full_match({group('HOST')}, '[A-Za-z0-9.-]+|\[.*') THEN {value} END"
         elif part in ("PATH", "QUERY"):
@@ -258,14 +265,16 @@ TEXT_FUNCTIONS: Final[dict[str, list[Form]]] = {
     "REGEXP_REPLACE": [Form("STRING STRING STRING", "VARCHAR", _regexp_replace, takes_rules=True)],
     "REGEXP_SPLIT_TO_ARRAY": [Form("STRING STRING", "VARCHAR[]", _regexp_split, takes_rules=True)],
     "MASK": [
-        Form("STRING" + masks, "VARCHAR", lambda text, *masks: _masked(text.sql, masks))
+        Form("STRING" + masks, "VARCHAR", lambda text, *masks: _checked_mask(text.sql, masks))
         for masks in ("", " STRING" * 4)
     ],
-    "MASK_LEFT": _partial_mask(counts_from_left=True, masks_left=True),
-    "MASK_RIGHT": _partial_mask(counts_from_left=False, masks_left=False),
-    "MASK_KEEP_LEFT": _partial_mask(counts_from_left=True, masks_left=False),
-    "MASK_KEEP_RIGHT": _partial_mask(counts_from_left=False, masks_left=True),
-    **{f"URL_EXTRACT_{part}": _url_function(part) for part in _URL_GROUPS},
+    **{
+        name: [
+            Form("STRING INT" + masks, "VARCHAR", partly_masked(name, _checked_mask)) for masks in ("", " STRING" * 4)
+        ]
+        for name in PARTIAL_MASKS
+    },
+    **{f"URL_EXTRACT_{part}": _url_function(part) for part in URL_GROUPS},
     "URL_EXTRACT_PARAMETER": [Form("STRING STRING", "VARCHAR", _url_parameter)],
     "URL_ENCODE_PARAM": [Form("STRING", "VARCHAR", _URL_ENCODED)],
     "URL_DECODE_PARAM": [Form("STRING", "VARCHAR", _URL_DECODED)],

@@ -34,7 +34,7 @@ _WHOLE_DAY: Final = (
 )
 
 
-def _zone(zone: SqlExpression | None) -> TimeZone:
+def time_zone(zone: SqlExpression | None) -> TimeZone:
     if zone is None:
         return 0
     name = string_literal(zone) or ""
@@ -57,7 +57,7 @@ def _located(argument: SqlExpression) -> Iterator[TimePattern]:
 
 def _formatting(parameter: str, kind: TimeKind, to_timestamp: str, default_zone: str = "UTC") -> list[Form]:
     def sql(value: SqlExpression, pattern: SqlExpression, zone_name: SqlExpression | None = None) -> str:
-        zone = _zone(zone_name)
+        zone = time_zone(zone_name)
         name = default_zone if zone_name is None else string_literal(zone_name) or ""
         with _located(pattern) as parts:
             return printed_time(to_timestamp.format(value.sql), parts, zone, kind, name if name.isalpha() else "Z")
@@ -69,14 +69,17 @@ def _parsing(result: str, kind: TimeKind, from_timestamp: str = "{0}") -> list[F
     def sql(
         rules: QueryRules, text: SqlExpression, pattern: SqlExpression, zone_name: SqlExpression | None = None
     ) -> str:
-        zone = _zone(zone_name)
+        zone = time_zone(zone_name)
         with _located(pattern) as parts:
             strict = filled(from_timestamp, parsed_time(text.sql, parts, zone, kind))
         loose = loosely_parsed_time(text.sql, parts, zone)
         if loose is None or not rules.keeps(FormerRule.LENIENT_TIMES):
             return strict
         loose = loose if result == "DATE" else filled(from_timestamp, loose)  # the cast drops a time of day
-        return f"coalesce(try(CAST({strict} AS {result})), CAST({loose} AS {result}))"
+        if not re.search("(?<!y)yy(?!y)", parts.text or ""):
+            return loose
+        with_javas_century = "CASE WHEN {0} IS NOT NULL THEN coalesce(try({1}), {0}) END"
+        return filled(with_javas_century, f"CAST({loose} AS {result})", f"CAST({strict} AS {result})")
 
     return [Form(f"STRING STRING{zone}", result, sql, takes_rules=True) for zone in _zone_parameters(kind)]
 
@@ -97,7 +100,7 @@ def _shifting(type_: str, operator: str) -> Callable[[SqlExpression, SqlExpressi
 
 def _convert_zone(value: SqlExpression, source: SqlExpression, target: SqlExpression) -> str:
     """Both offsets are those at the instant that the value is in UTC."""
-    source_time, target_time = (f"epoch_ms({local_time('{0}', _zone(zone))})" for zone in (source, target))
+    source_time, target_time = (f"epoch_ms({local_time('{0}', time_zone(zone))})" for zone in (source, target))
     return filled(f"epoch_ms(epoch_ms({{0}}) + {target_time} - {source_time})", value.sql)
 
 
