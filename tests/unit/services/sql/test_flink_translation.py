@@ -119,7 +119,7 @@ def test_a_field_inside_an_array_needs_one_spelling() -> None:
         ("REPLACE(id, id, 'x')", "= '' AND"),
         ("ARRAY_CONTAINS(ARRAY[n], n)", "IS NOT NULL AND ARRAY_CONTAINS"),
         ("ROUND(n, -1)", "CAST(ROUND("),
-        ("CAST(id AS BOOLEAN)", "AS BOOLEAN)"),
+        ("CAST(id AS BOOLEAN)", "TRY_CAST(_logctl_l0 AS BOOLEAN)"),
     ],
 )
 def test_a_query_of_the_first_version_keeps_its_translation(expression: str, former: str) -> None:
