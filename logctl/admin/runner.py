@@ -143,6 +143,7 @@ class ChangeRun:
             command_config=None if target.command_config is None else os.path.abspath(target.command_config),
             undoes=self.origin.undoes,
             part_of=self.origin.part_of,
+            brokers=session.cluster.some_addresses(),
         )
         if self.origin.resumes is not None:
             return Journal().resume(self.origin.resumes, circumstances)

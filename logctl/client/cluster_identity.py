@@ -8,11 +8,11 @@ from logctl.common.errors import Unreachable
 
 class ExpectedCluster:
     """Each new connection asks for the cluster's id before it sends a call. Clients of several threads may share this
-    object. Without `cluster_id`, the first id that is reported becomes the expected id. `role` is for messages."""
+    object. Without `cluster_id`, the first id that is reported becomes the expected id. `name` is for messages."""
 
-    def __init__(self, role: str, cluster_id: str | None = None) -> None:
+    def __init__(self, name: str, cluster_id: str | None = None) -> None:
         self.request = metadata_request()
-        self._role = role
+        self._name = name
         self._cluster_id = cluster_id
 
     def check(self, address: str, cluster_id: str | None) -> None:
@@ -21,6 +21,6 @@ class ExpectedCluster:
             self._cluster_id = cluster_id
         if cluster_id != self._cluster_id:
             raise Unreachable(
-                f"{address} now serves cluster {cluster_id}, not the mirror's {self._role} cluster {self._cluster_id}",
-                f"make the mirror's {self._role} cluster reachable at {address} again",
+                f"{address} now serves cluster {cluster_id}, not {self._name} {self._cluster_id}",
+                f"make {self._name} reachable at {address} again",
             )

@@ -10,7 +10,7 @@ from __future__ import annotations
 import math
 import selectors
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.call import Call, Traffic
@@ -72,6 +72,9 @@ class Client:
         """Called when a request has to wait because of a quota, with the broker and the time."""
         self.expected_cluster: ExpectedCluster | None = None
         """Holds for the connections that are opened after it is set."""
+        self.find_fallback: Callable[[], Mapping[Address, ExpectedCluster]] = dict
+        """Called once no bootstrap address answers; returns further addresses, each with the cluster it must serve."""
+        self.fallback: dict[Address, ExpectedCluster] = {}
 
     def __enter__(self) -> Client:
         return self
@@ -217,7 +220,7 @@ class Client:
                 "start a node with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT",
             )
         tried: list[Link] = []
-        for address in addresses or self.bootstrap:
+        for address in addresses or self._entrances():
             link = self._link(address)
             tried.append(link)
             self._drive(lambda: _settled(tried), deadline.at_most(_patience_s(link, _NEXT_ADDRESS_AFTER_S)))
@@ -227,14 +230,29 @@ class Client:
         for link in tried:
             if link.state is State.READY:
                 return link.address
-        raise _no_answer(tried, deadline)
+        raise _no_answer(tried, self.fallback, deadline)
+
+    def _entrances(self) -> Iterator[Address]:
+        yield from list(self.bootstrap)
+        yield from self.add_fallback()
+
+    def add_fallback(self) -> list[Address]:
+        """Append the fallback addresses to the bootstrap addresses; returns those that are new."""
+        added = {address: cluster for address, cluster in self.find_fallback().items() if address not in self.bootstrap}
+        self.find_fallback = dict
+        self.fallback |= added
+        self.bootstrap += added
+        for address in added.keys() & self._links.keys():
+            self.disconnect(address)  # the next connection checks the cluster
+        return list(added)
 
     def _link(self, address: Address) -> Link:
         link = self._links.get(address)
         if link is not None and link.state is State.READY and not link.busy:
             link.notice_end()
         if link is None or link.state is State.CLOSED:
-            before, link = link, Link(address, self._client_id, self._access, self._traffic, self.expected_cluster)
+            expected = self.expected_cluster or self.fallback.get(address)
+            before, link = link, Link(address, self._client_id, self._access, self._traffic, expected)
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
                 link.inherit(before)
@@ -341,11 +359,12 @@ def _settled(links: list[Link]) -> bool:
     return _ready(links) or _turned_away(links) is not None or all(link.state is State.CLOSED for link in links)
 
 
-def _no_answer(tried: list[Link], deadline: Deadline) -> LogctlError:
+def _no_answer(tried: list[Link], unnamed: Container[Address], deadline: Deadline) -> LogctlError:
     if (no := _turned_away(tried)) is not None:
         return no
     failures = [link.failure for link in tried]
-    if len(failures) == 1 and failures[0] is not None and not isinstance(failures[0], Unreachable):
+    is_single = all(link.address in unnamed for link in tried[1:])
+    if is_single and failures[0] is not None and not isinstance(failures[0], Unreachable):
         return failures[0]
     why = [str(link.failure or link.explain_silence(deadline.limit)) for link in tried]
     hints = [failure.hint for failure in failures if failure is not None and failure.hint]

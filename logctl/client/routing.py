@@ -232,6 +232,10 @@ class Cluster:
             raise Unreachable(f"broker {node_id} is not in the cluster's list of live brokers")
         return broker.address
 
+    def some_addresses(self) -> str:
+        """Return the addresses of a few brokers of the last metadata, as a bootstrap list."""
+        return ",".join(str(broker.address) for broker in list(self.brokers.values())[:_ASKED_AT_MOST])
+
     def offers(self, name: str) -> bool:
         """Does the broker of the first connection serve this API? Known once it has answered anything."""
 

@@ -49,6 +49,7 @@ class JournalledPlan:
         self.command: str = planned.get("command", "")
         self.context: str | None = planned.get("context")
         self.bootstrap: str = planned.get("bootstrap", "")
+        self.brokers: str = planned.get("brokers", "")
         self.command_config: str | None = planned.get("command_config")
         self.undoes: str | None = planned.get("undoes")
         self.part_of: str | None = planned.get("part_of")

@@ -57,6 +57,7 @@ class Invocation(NamedTuple):
 
     `command`: its words ('logctl topic create'). `context`, `bootstrap`, `command_config`: how the cluster was reached.
     `undoes`: the id of the plan that this one takes back. `part_of`: the playbook's run and its step, as 'ID:STEP'.
+    `brokers`: the addresses of the cluster's brokers, because the change may stop the broker at `bootstrap`.
     """
 
     command: str = ""
@@ -65,6 +66,7 @@ class Invocation(NamedTuple):
     command_config: str | None = None
     undoes: str | None = None
     part_of: str | None = None
+    brokers: str = ""
 
 
 class Journal:

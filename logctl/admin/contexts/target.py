@@ -8,6 +8,10 @@ The address, from the first that names one:
 A context that was named holds (properties, guard, expected cluster) even when something before it names the address.
 The current context holds only when nothing else names a cluster. Properties: the context's file, the context's own,
 --command-config, -X, each over those before it.
+
+Unless -b or -X names the address, the brokers of the context's inventory are tried after the bootstrap servers. They
+count only if they report the context's cluster id, so a context without that id uses them only if it has no other
+address.
 """
 
 from __future__ import annotations
@@ -15,7 +19,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn
 
 from logctl.client.connections import Client, parse_addresses, refuse_credentials
 from logctl.client.link import Address
@@ -23,9 +27,12 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context
-    from logctl.admin.contexts.properties import ClientProperties, Given
+    from logctl.admin.contexts.properties import Given
+    from logctl.client.cluster_identity import ExpectedCluster
     from logctl.security.channel import Access
     from logctl.security.secret_sources import Ask
+
+_CONFIRM_S: Final = 3.0
 
 
 class ClusterTarget(NamedTuple):
@@ -59,7 +66,8 @@ def mirror_side(word: str) -> ClusterTarget:
 
 class ConnectionSettings(NamedTuple):
     """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it.
-    `is_default`: nothing named a cluster, so this is the current context or the local node."""
+    `is_default`: nothing named a cluster, so this is the current context or the local node. `uses_inventory`: the
+    brokers of the context's inventory are tried too. `is_inventory_only`: `addresses` come from the inventory."""
 
     addresses: Sequence[Address]
     client_id: str = "logctl"
@@ -68,9 +76,40 @@ class ConnectionSettings(NamedTuple):
     protocol: str = "PLAINTEXT"
     warnings: Sequence[str] = ()
     is_default: bool = False
+    uses_inventory: bool = False
+    is_inventory_only: bool = False
 
     def client(self) -> Client:
-        return Client(self.addresses, self.client_id, self.access)
+        client = Client(self.addresses, self.client_id, self.access)
+        if self.uses_inventory:
+            client.find_fallback = self._fallback
+            if self.is_inventory_only:
+                client.bootstrap.clear()
+                client.add_fallback()
+        return client
+
+    def _fallback(self) -> dict[Address, ExpectedCluster]:
+        from logctl.admin.contexts.inventory_addresses import client_addresses
+        from logctl.client.cluster_identity import ExpectedCluster
+
+        assert self.context is not None
+        expected = ExpectedCluster(f"context {self.context.name}'s cluster", self.context.cluster_id)
+        try:
+            return dict.fromkeys(client_addresses(self.context, self.addresses, self.protocol), expected)
+        except UsageError:  # a fault of ~/.ssh/config must not hide why the bootstrap servers do not answer
+            return {}
+
+    def servers_for_java(self) -> str:
+        """Return bootstrap.servers for a client that cannot check a cluster id: of the inventory's brokers, it has
+        those that report the context's cluster id now."""
+        from logctl.client.deadline import Deadline
+        from logctl.client.routing import metadata_request
+
+        with self.client() as client:
+            client.add_fallback()
+            requests = {address: (address, metadata_request()) for address in client.fallback}
+            confirmed = client.scatter(requests, Deadline(_CONFIRM_S)).answers
+        return ",".join(map(str, [*(() if self.is_inventory_only else self.addresses), *confirmed] or self.addresses))
 
 
 def refuse_empty_variables(what: str) -> None:
@@ -120,10 +159,18 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     if not named and context is not None and not _address_in(flags):
         named = context.bootstrap_servers
     known = properties.assemble([*given, *file, *flags], ask, [*more_warnings, *warnings], named or "")
-    addresses = _addresses(known, context, target)
-    return ConnectionSettings(
+    addresses = parse_addresses(known.bootstrap_servers) if known.bootstrap_servers else []
+    is_listed = context is not None and bool(context.nodes) and not (target.bootstrap or _address_in(flags))
+    settings = ConnectionSettings(
         addresses, known.client_id, known.access(), context, known.protocol, known.warnings, is_default
     )
+    if context is not None and is_listed and not addresses:
+        from logctl.admin.contexts.inventory_addresses import client_addresses
+
+        addresses = client_addresses(context, (), known.protocol)
+        settings = settings._replace(is_inventory_only=bool(addresses))
+    uses_inventory = is_listed and context is not None and context.cluster_id is not None
+    return settings._replace(addresses=addresses or _without_address(context, target), uses_inventory=uses_inventory)
 
 
 def of_context(context: Context) -> tuple[list[Given], list[str]]:
@@ -142,9 +189,7 @@ def _address_in(given: Sequence[Given]) -> str:
     return named[-1] if named else ""
 
 
-def _addresses(known: ClientProperties, context: Context | None, target: ClusterTarget) -> list[Address]:
-    if known.bootstrap_servers:
-        return parse_addresses(known.bootstrap_servers)
+def _without_address(context: Context | None, target: ClusterTarget) -> list[Address]:
     if context is not None and target.broker_optional:
         return []
     if context is not None:

@@ -246,6 +246,7 @@ class PlaybookRun:
             "command": self._front.command,
             "context": self._session.context,
             "bootstrap": target.bootstrap or ",".join(map(str, self._session.cluster.client.bootstrap)),
+            "brokers": self._session.cluster.some_addresses(),
             "command_config": target.command_config,
             "services": overriding_urls(target),
             "cluster_id": cluster_id,

@@ -63,6 +63,7 @@ class PlaybookRecord:
         self.parameters: dict[str, Any] = dict(begun["parameters"])
         self.context: str | None = begun["context"]
         self.bootstrap: str = begun["bootstrap"]
+        self.brokers: str = begun.get("brokers", "")
         self.command_config: str | None = begun["command_config"]
         self.services: dict[str, str] = dict(begun.get("services") or {})
         self.cluster_id: str | None = begun["cluster_id"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Final
 
@@ -30,8 +31,11 @@ def is_listening(host: str, port: int) -> bool:
 
 
 def has_listening_server(cluster: Cluster) -> bool:
-    """Whether a bootstrap address accepts connections."""
-    return any(is_listening(address.host, address.port) for address in cluster.client.bootstrap)
+    """Whether a bootstrap address accepts connections. All are tried at once: a lost machine does not refuse."""
+    cluster.client.add_fallback()
+    addresses = cluster.client.bootstrap
+    with ThreadPoolExecutor(len(addresses) or 1) as pool:
+        return any(pool.map(lambda address: is_listening(*address), addresses))
 
 
 def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str, Any]) -> bool:

@@ -103,7 +103,9 @@ def run_command(
     security, home = java_properties(call.target, call.connection_settings, call.ask), plugins_home(plugins)
     jars = jars_of(kafka_version or KAFKA_VERSION, kafka_home, TERMINAL)
     secrets = {secret for value in given.values() for secret in embedded_secrets(value)}
-    setup = WorkerSetup(given, bootstrap, security, jars, home, heap, log_level, secrets)
+    setup = WorkerSetup(
+        given, call.connection_settings.servers_for_java(), security, jars, home, heap, log_level, secrets
+    )
     return lambda service: run_worker(service, setup)
 
 

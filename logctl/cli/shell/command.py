@@ -221,7 +221,8 @@ def recorded_target(given: ClusterTarget, record: JournalledPlan | PlaybookRecor
     config = given.command_config or record.command_config
     if record.context is not None:
         return given._replace(context=record.context, command_config=config)
-    return given._replace(bootstrap=record.bootstrap or None, command_config=config)
+    addresses = dict.fromkeys(filter(None, f"{record.bootstrap},{record.brokers}".split(",")))
+    return given._replace(bootstrap=",".join(addresses) or None, command_config=config)
 
 
 def journal_command(command: Callable[..., int | None]) -> Command:

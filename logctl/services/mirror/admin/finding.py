@@ -161,4 +161,4 @@ def _check_cluster_id(cluster: Cluster, definition: MirrorDefinition, source: st
             f"cluster {definition.source_cluster_id}",
             "name the mirror's source cluster with --from; if that cluster no longer exists, use --source-lost",
         )
-    cluster.client.expected_cluster = ExpectedCluster("source", cluster_id)
+    cluster.client.expected_cluster = ExpectedCluster("the mirror's source cluster", cluster_id)

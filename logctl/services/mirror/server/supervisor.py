@@ -88,8 +88,9 @@ def copy_once(service: Service, settings: MirrorSettings) -> PassResult:
 def _started(service: Service, settings: MirrorSettings) -> Iterator[MirrorSupervisor]:
     """The instance keeps to the two clusters that answer first; `start` compares the source with the definition."""
     target_id = service.wait_for_cluster().cluster_id
-    service.new_client = keeping_to(ExpectedCluster("target", target_id), service.new_client)
-    source = settings.source._replace(new_client=keeping_to(ExpectedCluster("source"), settings.source.new_client))
+    service.new_client = keeping_to(ExpectedCluster("the mirror's target cluster", target_id), service.new_client)
+    expected_source = ExpectedCluster("the mirror's source cluster")
+    source = settings.source._replace(new_client=keeping_to(expected_source, settings.source.new_client))
     settings = settings._replace(source=source)
     with ExitStack() as connections:
         supervisor = MirrorSupervisor(service, settings, connections)

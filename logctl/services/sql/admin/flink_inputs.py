@@ -30,7 +30,7 @@ _LEAST_PER_PARTITION: Final = 10
 def flink_connection(session: Session, gateway_url: str) -> FlinkConnection:
     """The session's addresses, TLS and login. Raises UsageError."""
     security = java_properties(session.target, session.connection_settings, session.ask)
-    connection = FlinkConnection(",".join(map(str, session.connection_settings.addresses)), security)
+    connection = FlinkConnection(session.connection_settings.servers_for_java(), security)
     parts = urlsplit(gateway_url)
     if connection.has_secrets and parts.scheme != "https" and not is_loopback(parts.hostname or ""):
         raise UsageError(
