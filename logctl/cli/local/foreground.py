@@ -7,6 +7,7 @@ What the commands do is the same either way, because both call the same function
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -45,6 +46,7 @@ class Flags(NamedTuple):
     log_format: str | None = None
     ephemeral: bool = False
     until_eof: bool = False
+    from_env: bool = False
 
 
 _UP: Final = {"--data": "data", "--port": "port", "-c": "settings", "--log-format": "log_format"}
@@ -58,13 +60,23 @@ def quick_start(arguments: Sequence[str]) -> int | None:
     if words[:1] == ["up"]:
         flags = _read(words[1:], _UP, _SWITCHES)
         return _quick_up(flags) if flags and _is_port(flags.port) else None
-    flags = _read(words[2:], _START) if words[:2] == ["node", "start"] else None
-    if flags is None or (config := flags.config) is None:
+    flags = _read(words[2:], _START, {"--from-env": "from_env"}) if words[:2] == ["node", "start"] else None
+    if flags is None or flags.from_env == (flags.config is not None):
         return None
-    from logctl.local.bundled.single_node import run_config
-
     start_flags = StartFlags(settings=flags.settings, log_format=flags.log_format or None)
-    return guarded(lambda: run_config(config, start_flags, TERMINAL))
+    return guarded(lambda: run_bundled(flags.config, start_flags))
+
+
+def run_bundled(config: str | None, flags: StartFlags) -> None:
+    """Run the node of a config file, or without a file the node that the environment describes."""
+    if config is None:
+        from logctl.local.container.start import run_from_variables
+
+        run_from_variables(os.environ, flags, TERMINAL)
+    else:
+        from logctl.local.bundled.single_node import run_config
+
+        run_config(config, flags, TERMINAL)
 
 
 def _is_port(text: str) -> bool:

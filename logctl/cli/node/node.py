@@ -12,6 +12,7 @@ import typer
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import time_text
+from logctl.cli.local.foreground import run_bundled
 from logctl.cli.local.terminal import TERMINAL
 from logctl.cli.local.up import (
     Controllers,
@@ -65,6 +66,15 @@ Translate = Annotated[
         "Kafka's settings.",
     ),
 ]
+FromEnv = Annotated[
+    bool,
+    typer.Option(
+        "--from-env",
+        help="Run a node as the image apache/kafka does: with the settings in KAFKA_* variables and "
+        "/mnt/shared/config, and the files in /etc/kafka/secrets. New log directories are formatted for CLUSTER_ID. "
+        "LOGCTL_CONTAINER_ROOT replaces / in these paths and in the default log directory.",
+    ),
+]
 InitialControllers = Annotated[
     str | None,
     typer.Option(
@@ -98,6 +108,7 @@ def start(
     kafka_home: KafkaHome = None,
     heap: Heap = None,
     translate: Translate = False,
+    from_env: FromEnv = False,
 ) -> int | None:
     """Start nodes of this machine that are down, or run one node in the foreground for a service manager.
 
@@ -118,9 +129,10 @@ def start(
       logctl node start 2 -b localhost:9092
       logctl node start 2 --detach
       logctl node start --config server.properties
+      logctl node start --from-env
     """
-    if (config is None) == (not nodes and options.plan_file is None):
-        raise UsageError("give either --config FILE or the id of a node in the data folder")
+    if sum((config is not None, from_env, bool(nodes) or options.plan_file is not None)) != 1:
+        raise UsageError("give either --config FILE or the id of a node in the data folder, or only --from-env")
     flags = StartFlags(
         settings=settings or (), log_format=log_format, detach=detach,
         engine=engine, kafka_version=kafka_version, kafka_home=kafka_home, heap=heap,
@@ -128,7 +140,7 @@ def start(
     check_format(log_format)
     if translate and (config is None or engine != "apache"):
         raise UsageError("--translate requires --config and --engine apache")
-    if config is None:
+    if config is None and not from_env:
         if settings or engine or flags.of_apache():
             raise UsageError(
                 "`logctl node start NODE` uses the options that `logctl up` stored, and cannot override them",
@@ -136,38 +148,39 @@ def start(
                 "`logctl node start --config FILE`",
             )
         return start_local(options, nodes or [], data, flags)
-    _refuse_options_of_node_ids(options, detach, data)
-    _run_config(str(config), flags, translate=translate)
+    _refuse_options_of_node_ids(options, "--from-env" if from_env else "--config", detach, data)
+    _run_in_foreground(None if config is None else str(config), flags, translate=translate)
     return None
 
 
-def _run_config(config: str, flags: StartFlags, *, translate: bool) -> None:
-    if _is_apache(flags):
+def _run_in_foreground(config: str | None, flags: StartFlags, *, translate: bool) -> None:
+    if not _is_apache(flags):
+        run_bundled(config, flags)
+    elif config is None:
+        raise UsageError("--from-env runs only logctl's engine", "leave out --engine, or use the image apache/kafka")
+    else:
         from logctl.local.apache import foreground
 
         foreground.run_config(config, flags, TERMINAL, translate=translate)
-    else:
-        from logctl.local.bundled import single_node
-
-        single_node.run_config(config, flags, TERMINAL)
 
 
-def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Path | None) -> None:
+def _refuse_options_of_node_ids(options: StartingOptions, source: str, detach: bool, data: Path | None) -> None:
+    """`source`: the option that gives the node's settings."""
     if options.typed:
         raise UsageError(
-            "`logctl node start --config` does not accept options that connect to a cluster (such as -b and -C) or "
+            f"`logctl node start {source}` does not accept options that connect to a cluster (such as -b and -C) or "
             "control a change (such as --dry-run)",
-            "with --config, leave out the options that connect to a cluster (-b, -C) or control a change (--dry-run)",
+            f"with {source}, leave out the options that connect to a cluster (-b, -C) or control a change (--dry-run)",
         )
     if detach:
         raise UsageError(
-            "`logctl node start --config` does not accept --detach",
-            "leave out --detach: with --config the node runs in the foreground, for a service manager",
+            f"`logctl node start {source}` does not accept --detach",
+            f"leave out --detach: with {source} the node runs in the foreground, for a service manager",
         )
     if data is not None:
         raise UsageError(
-            "`logctl node start --config` does not accept --data",
-            "leave out --data: the --config file sets the log directories",
+            f"`logctl node start {source}` does not accept --data",
+            f"leave out --data: with {source}, the setting log.dirs names the log directories",
         )
 
 

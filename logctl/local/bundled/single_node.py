@@ -7,7 +7,8 @@ from pathlib import Path
 
 from logctl.common.errors import UsageError
 from logctl.common.ports import refuse_taken
-from logctl.engine.config.config_file import read_config
+from logctl.common.process_log import ProcessLog
+from logctl.engine.config.config_file import ConfigFileEntry, read_config
 from logctl.engine.config.settings import Settings
 from logctl.local import local_nodes
 from logctl.local.bundled.process import local_entries, run_node
@@ -96,17 +97,23 @@ def check_findable(start: NodeStart) -> None:
 def run_config(config: str, flags: StartFlags, reporter: Reporter, *, as_in_file: bool = False) -> None:
     """Run the node of a config file until the node is stopped. `as_in_file`: an unknown name in the settings of the
     flags is a warning."""
-    from logctl.engine.node import run
-
     check_format(flags.log_format)
     given = [entry._replace(from_file=as_in_file) for entry in given_settings(flags.settings)]
-    entries = read_config(config) + given
+    run_entries(read_config(config) + given, reporter.node_log(flags.log_format or "text"))
+
+
+def run_entries(
+    entries: Sequence[ConfigFileEntry], node_log: ProcessLog, on_ready: Callable[[list[str]], None] | None = None
+) -> None:
+    """Run a node on formatted log directories until the node is stopped. The settings may be Apache Kafka's."""
+    from logctl.engine.node import run
+
     texts = {entry.name: entry.text for entry in entries}
     if "remote.log.storage.manager.class.name" in texts:  # the file is Apache Kafka's
         from logctl.local.apache.tiering import refuse_unreadable_by_logctl
 
         refuse_unreadable_by_logctl(texts, Path(Settings.of(entries).metadata_dir))
-    run(entries, node_log=reporter.node_log(flags.log_format or "text"))
+    run(entries, node_log=node_log, ready=on_ready)
 
 
 def format_storage(

@@ -1,0 +1,109 @@
+"""All settings of a container's node. Later sources win: the defaults, /mnt/shared/config/server.properties, the
+variables, the mounted secrets, and `-c`. Nothing is written to a file, because settings hold passwords.
+
+Apache's image uses its default file only if nothing else is set, and does not start without process.roles. Here, the
+defaults also complete settings that name neither roles nor a quorum.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from logctl.engine.config import config_providers
+from logctl.engine.config.addresses import ADVERTISED, PROTOCOLS, SEEDS, VOTERS
+from logctl.engine.config.config_file import ConfigFileEntry, read_config
+from logctl.local.container.foreign_variables import ForeignVariables
+from logctl.local.container.jaas_file import jaas_entries
+from logctl.local.container.java_options import OPTION_VARIABLES, JavaOptions
+from logctl.local.container.mounted_secrets import SECRET_VARIABLES, secret_entries
+from logctl.local.container.variables import variable_entries, variable_name
+
+ROOT_VARIABLE: Final = "LOGCTL_CONTAINER_ROOT"
+"""Replaces / in the image's own paths: of the mounted settings, the secrets and the default log directories."""
+DEFAULT_CLUSTER_ID: Final = "5L6g3nShT-eMCtK--X86sw"
+"""That of Apache's image, so that the volumes of both images fit each other."""
+_DEFAULTS_PLACE: Final = "the image's defaults"
+_SINGLE_NODE: Final = {
+    "process.roles": "broker,controller",
+    "controller.listener.names": "CONTROLLER",
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
+
+
+class ContainerSettings(NamedTuple):
+    """`remarks`: sentences for the node's log about variables and files without effect."""
+
+    entries: list[ConfigFileEntry]
+    cluster_id: str
+    remarks: list[str]
+
+
+def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigFileEntry] = ()) -> ContainerSettings:
+    """Return the settings that the variables and the mounted files give. Raises UsageError."""
+    root = Path(variables.get(ROOT_VARIABLE) or "/")
+    java = JavaOptions(variables)
+    read_apart = {*OPTION_VARIABLES, *SECRET_VARIABLES}
+    foreign = ForeignVariables({name: text for name, text in variables.items() if name not in read_apart})
+    mounted = root / "mnt/shared/config"
+    entries = read_config(str(file)) if (file := mounted / "server.properties").exists() else []
+    entries += variable_entries(foreign.settings)
+    secrets, remarks = secret_entries(variables, root / "etc/kafka/secrets", {entry.name for entry in entries})
+    entries += [*secrets, *overrides]
+    given = {entry.name for entry in entries}
+    is_single = given.isdisjoint(("process.roles", VOTERS, SEEDS))
+    if is_single:
+        foreign.refuse_default_node()
+    defaults = _defaults(given, root, is_single=is_single)
+    entries[:0] = [ConfigFileEntry(name, text, _DEFAULTS_PLACE) for name, text in defaults.items() if name not in given]
+    texts = {entry.name: entry.text for entry in config_providers.resolved(_last_of_each(entries))}
+    protocols = _listener_protocols(texts)
+    java.refuse_protections(uses_tls=any(protocol.endswith("SSL") for protocol in protocols.values()))
+    if jaas_file := java.jaas_file:
+        entries += jaas_entries(jaas_file, [name for name in protocols if protocols[name].startswith("SASL_")], texts)
+    remarks += [*java.remarks(), *foreign.remarks(), *_misspelt_listeners(entries, protocols)]
+    remarks += [f"{file}: no effect, because this node has no Log4j" for file in sorted(mounted.glob("*log4j*"))]
+    return ContainerSettings(entries, variables.get("CLUSTER_ID", "").strip() or DEFAULT_CLUSTER_ID, remarks)
+
+
+def _last_of_each(entries: Sequence[ConfigFileEntry]) -> Collection[ConfigFileEntry]:
+    return {entry.name: entry for entry in entries}.values()
+
+
+def _defaults(given: Collection[str], root: Path, *, is_single: bool) -> dict[str, str]:
+    """Return the defaults of Apache's image where they differ from this node's."""
+    defaults = {"listeners": "PLAINTEXT://:9092"}
+    if "log.dir" not in given:
+        defaults["log.dirs"] = str(root / "tmp" / ("kraft-combined-logs" if is_single else "kafka-logs"))
+    if is_single:
+        defaults |= _SINGLE_NODE
+        if "broker.id" not in given:
+            defaults["node.id"] = "1"
+        if "listeners" not in given:
+            defaults[ADVERTISED] = "PLAINTEXT://localhost:9092"
+    return defaults
+
+
+def _listener_protocols(texts: Mapping[str, str]) -> dict[str, str]:
+    """Return the security protocol of each listener that the node opens or connects to. The node checks them later."""
+
+    def items(name: str) -> list[str]:
+        return [item for item in "".join(texts.get(name, "").upper().split()).split(",") if item]
+
+    mapped = dict(item.partition(":")[::2] for item in items(PROTOCOLS))
+    names = [item.partition("://")[0] for item in items("listeners")] + items("controller.listener.names")
+    return {name: mapped.get(name, name) for name in names}
+
+
+def _misspelt_listeners(entries: Sequence[ConfigFileEntry], listeners: Collection[str]) -> Iterator[str]:
+    """Yield a remark for each variable that has one underscore for an underscore or a dash in a listener's name."""
+    for listener in map(str.lower, listeners):
+        prefix = f"listener.name.{listener}."
+        misspelt = prefix.replace("_", ".").replace("-", ".")
+        for entry in entries:
+            if misspelt != prefix and entry.name.startswith(misspelt):
+                variable = variable_name(prefix + entry.name.removeprefix(misspelt))
+                yield f"{entry.place}: no effect on listener {listener.upper()}; write {variable}"

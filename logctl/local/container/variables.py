@@ -1,0 +1,57 @@
+"""The broker settings in KAFKA_* variables, as Apache Kafka's KafkaDockerWrapper derives them.
+
+The wrapper writes each variable as a line of a .properties file, so a value has that format's escapes and continued
+lines. Messages name variables and never show their values, which may be secrets.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Final
+
+from logctl.common.files.properties import parse_settings, trimmed
+from logctl.engine.config.catalogue import broker_settings
+from logctl.engine.config.config_file import ConfigFileEntry
+
+PREFIX: Final = "KAFKA_"
+_ADVERTISED_HOST: Final = re.compile(r"://(?:\[[^\]]*\]|[^:]*):")
+
+
+def setting_name(variable: str) -> str:
+    """Return the setting of a variable: one underscore is a dot, two are an underscore, and three a dash."""
+    return variable.removeprefix(PREFIX).lower().replace("_", ".").replace("...", "-").replace("..", "_")
+
+
+def variable_name(setting: str) -> str:
+    """Return the variable of a setting."""
+    return PREFIX + setting.upper().replace("_", "__").replace("-", "___").replace(".", "_")
+
+
+def entries_of(name: str, text: str, place: str) -> list[ConfigFileEntry]:
+    """Return the settings in the lines `name=text`. Raises UsageError.
+
+    For Apache Kafka, a line break ends the value. Here it does so only before other settings: the remaining lines of a
+    private key or a JAAS entry would otherwise be logged as unknown names.
+    """
+    lines = text.replace("\r\n", "\n").replace("\r", "\n")
+    first, *others = parse_settings(f"value={lines}", place)
+    if any(pair.name not in broker_settings() for pair in others):
+        return [ConfigFileEntry(name, trimmed(lines.replace("\\\n", "")), place, from_file=True)]
+    pairs = [first._replace(name=name), *others]
+    return [ConfigFileEntry(pair.name, pair.value, place, from_file=True) for pair in pairs]
+
+
+def variable_entries(variables: Mapping[str, str]) -> list[ConfigFileEntry]:
+    """Return the settings of KAFKA_* variables, with the listeners that the image derives. Raises UsageError."""
+    texts = dict(sorted(variables.items()))
+    advertised = texts.get("KAFKA_ADVERTISED_LISTENERS", "")
+    derived = []
+    if texts.get("KAFKA_PROCESS_ROLES") == "controller":
+        if not advertised:
+            texts.pop("KAFKA_ADVERTISED_LISTENERS", None)
+    elif advertised and not texts.get("KAFKA_LISTENERS"):
+        texts.pop("KAFKA_LISTENERS", None)
+        derived = entries_of("listeners", _ADVERTISED_HOST.sub("://0.0.0.0:", advertised), "KAFKA_ADVERTISED_LISTENERS")
+    given = (entry for variable, text in texts.items() for entry in entries_of(setting_name(variable), text, variable))
+    return [*given, *derived]
