@@ -27,6 +27,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from logctl.common import metrics_listener
+from logctl.common.build import this_build
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.identifiers import new_uuid
 from logctl.common.node_description import LocalNode, publish, withdraw
@@ -133,6 +134,7 @@ class NodeProcess:
     def start(self, *, format_if_new: bool) -> None:
         """Everything up to `ready`. Raises LogctlError; `close` must be called then."""
         begun = time.monotonic()
+        self._log_event("start", f"logctl {this_build()} on Python {sys.version.split()[0]}")
         running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
         self._folders.lock()
         self._monitor = _monitor(self.settings, self._folders.paths[0], self._loop)

@@ -29,6 +29,7 @@ _TITLES: Final = {
     "differing-settings": "Brokers have different settings",
     "group-coordinators": "Some groups have no coordinator",
     "lagging-quorum": "Observers lag behind the metadata quorum",
+    "mixed-builds": "Nodes run different builds",
     "offline-log-dirs": "A log directory accepts no writes",
     "rack-spread": "Replicas use fewer racks than possible",
     "stuck-moves": "A reassignment is stuck",
@@ -219,6 +220,8 @@ def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
     if finding.check == "differing-settings":
         first, second, *_ = (str(brokers[0]) for brokers in view.differing_settings[0].brokers.values())
         return [read_remedy("compare the brokers' settings", ["config", "diff", "--broker", first, "--broker", second])]
+    if finding.check == "mixed-builds":
+        return [read_remedy("list the nodes' builds", ["node", "list", "-o", "wide"])]
     if finding.check == "internal-topics":
         topic = finding.name
         factor = {topic: str(min(view.factors[topic], len(view.brokers.keys() | view.fenced)))}

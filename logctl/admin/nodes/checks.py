@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
-from logctl.admin.nodes import broker_checks, partition_checks, quorum_checks
+from logctl.admin.nodes import broker_checks, build_checks, partition_checks, quorum_checks
 from logctl.admin.nodes.findings import (
     FindingSeverity,
     HealthFinding,
@@ -62,6 +62,7 @@ CHECKS: Final[dict[str, Check]] = {
     "rack-spread": Check(("topics",), partition_checks.rack_spread, ("moves", "log_dirs")),
     "differing-settings": Check(("settings",), broker_checks.differing_settings),
     "damaged-logs": Check(("damage",), broker_checks.damaged_logs, ("topics", "log_dirs")),
+    "mixed-builds": Check(("builds",), build_checks.mixed_builds, ("quorum", "fenced")),
 }
 
 

@@ -63,6 +63,7 @@ class HealthThresholds(NamedTuple):
     behind_records: int = 1_000
     still_s: float = 30.0
     transaction_ms: int = LONG_TRANSACTION_MS
+    mixed_builds_ms: int = 3_600_000
 
 
 CLUSTER: Final = "cluster"

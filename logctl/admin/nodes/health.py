@@ -20,6 +20,7 @@ A `ClusterView` is put together from parts, each of which costs a request or one
     damage     DescribeDamage of every broker: logs with records that cannot be read, and log directories that do not
                work. Fenced brokers are asked too. Only logctl has this API
     transactions  ListOffsets of all partitions; where the last stable offset is behind, the transaction at that offset
+    builds     DescribeBuild of every broker and, through the brokers, of the other voters. Only logctl has this API
     tiers      settings of all topics, only in a cluster with the metadata topic of tiered storage. No check needs them
 
 `look` asks for the parts that are wanted. A part that could not be had is in `unseen` with its reason, a broker that
@@ -49,6 +50,7 @@ from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
+from logctl.client.admin.builds import NodeBuild, node_builds
 from logctl.client.admin.cluster import fenced_brokers, probe_brokers
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.admin.coordinator_faults import (
@@ -62,10 +64,10 @@ from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
+from logctl.client.link import Address, NotOffered
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker
-from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
 
 _PATIENCE_S: Final = 5.0
@@ -123,13 +125,16 @@ class ClusterView(NamedTuple):
     fenced_addresses: Mapping[int, Address] = MappingProxyType({})
     is_between_waves: bool = False
     """Nothing moves, but the throttles belong to a reassignment that is still running or has only just ended."""
+    builds: Mapping[int, NodeBuild] = MappingProxyType({})
+    controllers_without_build: tuple[int, ...] = ()
+    """Separate controllers of which no build can be had, because they or the brokers lack the API."""
 
 
 _EXPIRING_DAYS: Final = 30
 LONG_TRANSACTION_MS: Final = 300_000
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
-    "coordinators", "certificates", "transactions", "settings", "damage",
+    "coordinators", "certificates", "transactions", "settings", "damage", "builds",
 )  # fmt: skip
 RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
     "min_isr": "DescribeConfigs on the under-replicated topics",
@@ -147,6 +152,7 @@ _REUSED: Final = {
     "compaction": ("uncompacted", 1000),
     "transactions": ("transactions", 150),
     "damage": ("storage_faults", 150),
+    "builds": ("builds controllers_without_build", 1000),
 }
 """Part that changes slowly -> its fields, and the multiple of its CPU time for which it is reused."""
 
@@ -211,7 +217,7 @@ def look(
         if earlier is not None and reuse.is_fresh(part, view.taken_s) and _still_holds(part, earlier, view):
             view = view._replace(**{field: getattr(earlier, field) for field in fields.split()})
             continue
-        limit = deadline if part in ("quorum", "moves") else of_brokers
+        limit = deadline if part in ("quorum", "moves", "builds") else of_brokers
         try:
             with reuse.reading(part, view.taken_s, factor):
                 view = _ASKS[part](cluster, view, limit.at_most(min(_PATIENCE_S, limit.left_s / 2)))
@@ -404,6 +410,18 @@ def _with_damage(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clu
     return view._replace(storage_faults=faults)
 
 
+def _with_builds(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    """Nodes that do not answer are left out, because other checks report them."""
+    silent = {broker for broker, error in view.silent.items() if unanswered(error)}
+    voters = {voter.node_id for voter in view.quorum.voters} if view.quorum else set()
+    builds, unknown = node_builds(cluster, (view.brokers.keys() | voters) - silent - view.fenced, deadline)
+    for error in unknown.values():
+        if isinstance(error, AccessDenied) and not builds:
+            raise error
+    without_api = tuple(node_id for node_id, error in unknown.items() if isinstance(error, NotOffered))
+    return view._replace(builds=builds, controllers_without_build=without_api)
+
+
 def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """A cluster without __transaction_state never had a transaction, but a user may not see internal topics."""
     is_unused = OFFSETS_TOPIC in view.topics and TRANSACTIONS_TOPIC not in view.topics
@@ -446,6 +464,7 @@ _ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]]
     "tiers": _with_tiers,
     "quorum": _with_quorum,
     "moves": _with_moves,
+    "builds": _with_builds,
 }
 """What a broker knows by itself comes first: a question that it passes on to a controller which is silent keeps the
 answers behind it waiting."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
-from logctl.admin.listings.cells import address_text
+from logctl.admin.listings.cells import address_text, plain_cell
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
@@ -13,6 +13,14 @@ from logctl.admin.listings.units import count_text, duration_text
 
 if TYPE_CHECKING:
     from logctl.admin.nodes.nodes import ClusterNode
+    from logctl.client.admin.builds import NodeBuild
+
+
+class ListedBuild(TypedDict):
+    name: Annotated[str, "the build as `logctl --version` prints it, or 'not logctl'"]
+    version: Annotated[str | None, "the version of logctl; null: the node is not logctl, but Apache Kafka for example"]
+    commit: Annotated[str | None, "the full hash of the commit; null: unknown"]
+    modified: Annotated[bool | None, "whether the source differed from the commit; null: unknown, as in a checkout"]
 
 
 class ListedNode(TypedDict):
@@ -28,6 +36,7 @@ class ListedNode(TypedDict):
     replicas: int
     size_bytes: Annotated[int | None, "disk space used by the node's replicas; null: not reported"]
     release: Annotated[str | None, "the newest metadata.version that the node supports, such as 4.4-IV2"]
+    build: Annotated[ListedBuild | None, "the build of logctl that the node runs; null: not reported"]
 
 
 class NodeDirectory(TypedDict):
@@ -48,6 +57,7 @@ class Level(TypedDict):
 class DescribedNode(ListedNode):
     quorum_lag_records: Annotated[int | None, "the node's lag in metadata records; null: not reported"]
     quorum_lag_ms: int | None
+    uptime_ms: Annotated[int | None, "time since the node's start; null: not reported"]
     features: Annotated[dict[str, Level] | None, "the feature levels that the node supports; null: not reported"]
     log_dirs: list[NodeDirectory]
 
@@ -62,6 +72,16 @@ NODE_COLUMNS = (
 )
 """What every list of nodes begins with."""
 
+
+def _build_column(field: str) -> Column:
+    return Column(field.upper(), lambda item: item["build"] and plain_cell(item["build"][field]), wide=True)
+
+
+_BUILD_COLUMNS = (
+    _build_column("name")._replace(title="BUILD", wide=False, spare=DETAIL),
+    *map(_build_column, ("version", "commit", "modified")),
+)
+
 LISTED = Listing(
     "nodes",
     ListedNode,
@@ -71,6 +91,7 @@ LISTED = Listing(
         count("REPLICAS", "replicas"),
         size("SIZE", "size_bytes"),
         plain("RELEASE", "release", spare=DETAIL),
+        *_BUILD_COLUMNS,
     ),
     also=OfCluster,
 )
@@ -104,6 +125,8 @@ DESCRIBED = Listing(
             plain("METADATA-LAG", "quorum_lag_records"),
             plain("METADATA-BEHIND", "quorum_lag_ms"),
             Column("FEATURES", lambda item: _features(item, ";").strip(" ;") or None),
+            *_BUILD_COLUMNS,
+            plain("UPTIME", "uptime_ms"),
         ),
     ),
     OfCluster,
@@ -124,7 +147,15 @@ def listed(node: ClusterNode) -> ListedNode:
         "replicas": node.replicas,
         "size_bytes": node.size_bytes,
         "release": node.release,
+        "build": node.build and listed_build(node.build),
     }
+
+
+def listed_build(node: NodeBuild) -> ListedBuild:
+    if node.build is None:
+        return {"name": str(node), "version": None, "commit": None, "modified": None}
+    build = node.build
+    return {"name": str(build), "version": build.version, "commit": build.commit, "modified": build.is_modified}
 
 
 def described(node: ClusterNode) -> DescribedNode:
@@ -133,6 +164,7 @@ def described(node: ClusterNode) -> DescribedNode:
         **listed(node),
         "quorum_lag_records": node.quorum.behind_records if node.quorum else None,
         "quorum_lag_ms": node.quorum.behind_ms if node.quorum else None,
+        "uptime_ms": node.build.uptime_ms if node.build else None,
         "features": None
         if features is None
         else {name: {"lowest": low, "highest": high} for name, (low, high) in sorted(features.items())},
@@ -164,7 +196,12 @@ def _headline(item: Mapping[str, Any]) -> str:
         late = duration_text(item["quorum_lag_ms"])
         records = count_text(item["quorum_lag_records"])
         parts.append(f"metadata log is {records} records and {late} behind the quorum leader")
-    return neutral(", ".join(parts)) + "\n" + neutral_text(_features(item, "\n"))
+    return neutral(", ".join(parts)) + "\n" + neutral_text(_build_line(item) + _features(item, "\n"))
+
+
+def _build_line(item: Mapping[str, Any]) -> str:
+    uptime = "" if item["uptime_ms"] is None else f", running for {duration_text(item['uptime_ms'])}"
+    return f"  build: {item['build']['name'] if item['build'] else 'unknown'}{uptime}\n"
 
 
 def _features(item: Mapping[str, Any], end: str) -> str:

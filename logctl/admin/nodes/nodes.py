@@ -14,6 +14,7 @@ from logctl.admin.changes.snapshot import ObservedStates, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
 from logctl.admin.nodes.health import ClusterView, look
+from logctl.client.admin.builds import NodeBuild
 from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.quorum import QuorumReplica
@@ -27,7 +28,7 @@ from logctl.common.errors import LogctlError
 
 class ClusterNode(NamedTuple):
     """A node. None if the cluster does not report it: `controller` (whether it leads the quorum), `fenced` (registered
-    and not serving), `log_dirs`, and `features` (name -> the levels it can run)."""
+    and not serving), `log_dirs`, `features` (name -> the levels it can run), and `build`."""
 
     node_id: int
     host: str | None
@@ -41,6 +42,7 @@ class ClusterNode(NamedTuple):
     log_dirs: tuple[BrokerLogDir, ...] | None
     features: Mapping[str, tuple[int, int]] | None
     quorum: QuorumReplica | None
+    build: NodeBuild | None = None
 
     @property
     def size_bytes(self) -> int | None:
@@ -64,16 +66,18 @@ class Nodes(NamedTuple):
 
 def list_nodes(cluster: Cluster, deadline: Deadline, *, brief: bool = False) -> Nodes:
     """Every node that the cluster reports. What it does not offer is None; what failed is in `failures`. `brief`:
-    without features, replicas and log directories, which are most of the work."""
+    without features, builds, replicas and log directories, which are most of the work."""
     gathered = Gathered({}, {})
     if not brief:
         cluster.refresh(deadline)
         gathered = ask_each(cluster, deadline)
-    view = look(cluster, deadline, ("quorum", "fenced") if brief else ("topics", "log_dirs", "quorum", "fenced"))
+    view = look(cluster, deadline, ("quorum", "fenced", *(() if brief else ("topics", "log_dirs", "builds"))))
     features = {node: supported_by(answer) for node, answer in gathered.answers.items()}
     fenced = _fenced(cluster, deadline) if view.fenced else {}
     failures: dict[str, LogctlError] = {
-        _TITLES.get(part, part): error for part, error in view.unseen.items() if not isinstance(error, NotOffered)
+        _TITLES.get(part, part): error
+        for part, error in view.unseen.items()
+        if not isinstance(error, NotOffered) and part != "builds"  # the quorum needs the same right, and reports it
     }
     failures |= {f"broker {node}": error for node, error in (*gathered.missing.items(), *view.silent.items())}
     return Nodes(tuple(_nodes(view, features, fenced)), failures, view.cluster_id)
@@ -117,6 +121,7 @@ def _nodes(
                 view.log_dirs.get(node),
                 features.get(node),
                 voters.get(node) or observers.get(node),
+                view.builds.get(node),
             )
         )
     return found

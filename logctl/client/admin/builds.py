@@ -33,14 +33,14 @@ class NodeBuild(NamedTuple):
 def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -> Gathered:
     """The NodeBuild of each node, by id; `missing` has the reason for each other node.
 
-    An id that is no live broker is taken for a separate controller, which is asked through a broker. Its reason is
-    NotOffered if that controller or all brokers lack the API.
+    An id that is no live broker is taken for a separate controller, which is asked through one of the named
+    brokers, or through any if none is named. Its reason is NotOffered if the controller or these brokers lack the API.
     """
     from logctl.wire.messages.describe_build import DescribeBuildRequest
 
     wanted = set(node_ids)
     controllers = sorted(wanted - cluster.brokers.keys())
-    brokers = sorted(cluster.brokers if controllers else wanted)
+    brokers = sorted(wanted & cluster.brokers.keys() or (cluster.brokers if controllers else ()))
     of_brokers = deadline.at_most(deadline.left_s / 2) if controllers else deadline
     responses, missing = cluster.scatter(dict.fromkeys(brokers, DescribeBuildRequest()), of_brokers)
     relays = [cluster.address(broker) for broker in responses]

@@ -1,4 +1,4 @@
-"""The `process_*` metrics of this process, under the names of Prometheus's own client libraries."""
+"""The `process_*` metrics of this process, under the names of Prometheus's own client libraries, and its build."""
 
 from __future__ import annotations
 
@@ -6,12 +6,16 @@ import os
 import resource
 import time
 from pathlib import Path
+from typing import Final
 
+from logctl.common.build import Build, this_build
 from logctl.common.metrics.exposition import Family
+
+BUILD_LABELS: Final = ("version", "commit", "modified")
 
 
 def process_families() -> list[Family]:
-    """CPU time, memory, file descriptors and start time. A value that the platform does not give is absent."""
+    """CPU time, memory, file descriptors, start time and build. A value that the platform does not give is absent."""
     start_seconds, virtual_bytes, resident_bytes = _from_proc()
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     return [
@@ -23,7 +27,15 @@ def process_families() -> list[Family]:
         Family("process_max_fds", "gauge", "Limit of open file descriptors.").add(
             None if most_files == resource.RLIM_INFINITY else most_files
         ),
+        Family("logctl_build_info", "gauge", "Always 1; the labels give the process's build.", BUILD_LABELS).add(
+            1, *build_labels(this_build())
+        ),
     ]
+
+
+def build_labels(build: Build) -> tuple[str, str, str]:
+    """The values of BUILD_LABELS."""
+    return build.version, build.commit or "unknown", {True: "true", False: "false", None: "unknown"}[build.is_modified]
 
 
 def disk_bytes() -> tuple[int | None, int | None]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.listings.units import UNKNOWN, count_text, size_text
-from logctl.admin.nodes.listing import LISTED, described
+from logctl.admin.nodes.listing import LISTED, described, listed_build
 from logctl.tui.control.actions import NOTHING, ONE, Action, changes, opens, opens_row
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -97,10 +97,23 @@ def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
     return ReadItems(items, reasons(found.failures))
 
 
+def _builds(session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.admin.nodes.health import look
+
+    builds = look(session.cluster, session.deadline, ("quorum", "fenced", "builds")).builds
+    return ReadItems(
+        [
+            {"name": f"node-{node_id}", "build": listed_build(node), "uptime_ms": node.uptime_ms}
+            for node_id, node in builds.items()
+        ]
+    )
+
+
 BROKERS: Final = PolledSource("brokers", 2.0, _brokers)
 LOAD: Final = PolledSource("broker load", 10.0, _load)
 VOLUMES: Final = PolledSource("broker volumes", 10.0, _volumes)
 SIZES: Final = PolledSource("broker sizes", 10.0, _sizes)
+BUILDS: Final = PolledSource("broker builds", 10.0, _builds)
 
 
 def _state(item: Item) -> str:
@@ -204,7 +217,7 @@ class Brokers(ResourceView):
     )
 
     def sources(self) -> Sequence[PolledSource]:
-        return (BROKERS, LOAD, VOLUMES, SIZES)
+        return (BROKERS, LOAD, VOLUMES, SIZES, BUILDS)
 
     def items(self) -> Sequence[Item]:
         """With the brokers that have replicas and that the cluster does not list."""
@@ -255,6 +268,7 @@ class Brokers(ResourceView):
             listed(columns["ADDRESS"]._replace(spare=3)),
             listed(columns["RACK"]._replace(spare=3)),
             listed(columns["ROLES"]._replace(spare=5)),
+            figure(columns["BUILD"]._replace(spare=6), store, BUILDS.name),
             listed(duration("METADATA-LAG", "quorum_lag_ms", wide=True)),
         ]
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.process import BUILD_LABELS
 
 _TOPIC: Final = ("topic",)
 _PARTITION: Final = ("topic", "partition")
@@ -60,6 +61,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_health_finding": (
         ("check", "severity", "subject"),
         "Number of problems that the health check found, per affected resource such as a topic.",
+    ),
+    "logctl_node_build_info": (
+        ("node_id", *BUILD_LABELS),
+        "Always 1; the labels give each logctl node's build. Read with the health checks.",
     ),
     "logctl_health_partitions": (("check",), "Number of partitions in which the health check found a problem."),
     "logctl_exporter_up": ((), "1 if the cluster answered the exporter's latest poll, else 0."),

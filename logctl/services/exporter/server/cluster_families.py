@@ -15,6 +15,7 @@ from logctl.client.admin.partition_offsets import Edges
 from logctl.client.routing import Metadata
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
+from logctl.common.metrics.process import build_labels
 from logctl.services.exporter.model.names import family
 from logctl.services.exporter.server.health import TimedHealth
 
@@ -97,4 +98,8 @@ def health_families(health: TimedHealth) -> list[Family]:
     partitions = family("logctl_health_partitions")
     for check in (check for check in _COUNTED_CHECKS if check in health.checks and check not in hindered):
         partitions.add(sum(finding.partitions for finding in findings if finding.check == check), check)
-    return [verdict, by_check, by_subject, partitions]
+    builds = family("logctl_node_build_info")
+    for node_id, node in health.report.view.builds.items():
+        if node.build is not None:
+            builds.add(1, node_id, *build_labels(node.build))
+    return [verdict, by_check, by_subject, partitions, builds]

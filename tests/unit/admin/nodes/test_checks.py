@@ -15,12 +15,14 @@ from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watche
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.shared_settings import DifferingSetting
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
+from logctl.client.admin.builds import NodeBuild
 from logctl.client.admin.coordinator_faults import CoordinatorFault
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.log_dirs import LogDirReplica as HeldReplica
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
+from logctl.common.build import Build
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire import errors
 
@@ -39,6 +41,8 @@ def replica(node: int, behind_ms: int | None = 0, behind_records: int | None = 0
     return QuorumReplica(node, None, 100, None, None, behind_records, behind_ms)
 
 
+OLD_BUILD = NodeBuild(Build("0.1.0"))
+NEW_FOR_DAYS = NodeBuild(Build("0.4.0", "a" * 40, False), 10**9, 10**9)
 QUORUM = Quorum(1, 4, 100, (replica(1), replica(2), replica(3)), (), {})
 GOOD_DIR = BrokerLogDir(2, "/data", 100, 60, False, (HeldReplica("orders", 0, 10, 0, False),))
 HEALTHY = ClusterView(
@@ -305,7 +309,33 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "partition table-0 on broker 2",
         "cannot be compacted: a record batch does not match its checksum",
     ),
+    (
+        "mixed-builds",
+        changed(builds={1: NEW_FOR_DAYS, 2: OLD_BUILD, 3: OLD_BUILD}),
+        "warning",
+        "cluster",
+        "0.4.0 (aaaaaaaa) on node 1; 0.1.0 (commit unknown) on nodes 2, 3",
+    ),
+    (
+        "mixed-builds",
+        changed(builds={1: NEW_FOR_DAYS, 2: NEW_FOR_DAYS._replace(stable_ms=3_599_999), 3: OLD_BUILD}),
+        "info",
+        "cluster",
+        "2 builds",
+    ),
+    ("mixed-builds", changed(builds={1: NEW_FOR_DAYS}, controllers_without_build=(9,)), "info", "node 9", "no build"),
 ]
+
+
+@pytest.mark.parametrize(
+    "view",
+    [
+        changed(builds={1: NEW_FOR_DAYS, 2: NEW_FOR_DAYS._replace(uptime_ms=5), 3: NodeBuild(None)}),
+        changed(builds={1: OLD_BUILD, 2: NodeBuild(None)}, controllers_without_build=(9,)),
+    ],
+)
+def test_one_build_beside_apache_kafka_is_no_finding(view: ClusterView) -> None:
+    assert judge(view, ["mixed-builds"]) == []
 
 
 @pytest.mark.parametrize(("check", "view", "severity", "subject", "says"), FOUND)
