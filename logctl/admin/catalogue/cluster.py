@@ -32,7 +32,7 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable,
 
 if TYPE_CHECKING:
     from logctl.admin.causes.services import HealthWithServices
-    from logctl.admin.changes.operation import Operation
+    from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
     from logctl.admin.nodes.health_monitor import HealthReport
@@ -392,7 +392,7 @@ def feature_disable(
     return ChangeFeatures(dict.fromkeys(features, 0), LOWER_EVEN_SO if unsafe else LOWER)
 
 
-@change(actions="voter.add", example={"node": 4, "listener": ["CONTROLLER://10.0.0.4:9093"]})
+@change(actions="voter.add node-settings.edit", example={"node": 4, "listener": ["CONTROLLER://10.0.0.4:9093"]})
 def quorum_add(
     node: Annotated[int | None, Argument("Id of the observer that becomes a voter.", "NODE")] = None,
     *,
@@ -401,26 +401,30 @@ def quorum_add(
         str | None, Argument("Read the new voter's id and listeners from this server.properties.", "FILE")
     ] = None,
     directory_id: DirectoryId = None,
-) -> Operation:
+) -> Unresolved:
     """Make an observer of the metadata quorum a voter.
 
+    The machines in the `nodes` list of the context get the new controller.quorum.bootstrap.servers.
     Replaces kafka-metadata-quorum add-controller.
     """
     from logctl.admin.nodes.voter_settings import voter_to_add
+    from logctl.admin.remote.node_requests import VoterChange
 
-    return voter_to_add(node, listener, config, directory_id)
+    return VoterChange(voter_to_add(node, listener, config, directory_id))
 
 
-@change(actions="voter.remove", risk=Risk.DISRUPTIVE, example={"node": 4})
+@change(actions="voter.remove node-settings.edit", risk=Risk.DISRUPTIVE, example={"node": 4})
 def quorum_remove(
     node: Annotated[int, Argument("Id of the voter to remove.", "NODE", also=("--controller-id",))],
     *,
     directory_id: DirectoryId = None,
-) -> Operation:
+) -> Unresolved:
     """Remove a voter from the metadata quorum.
 
-    Refused unless a majority of the remaining voters is running. Replaces kafka-metadata-quorum remove-controller.
+    Refused unless a majority of the remaining voters is running. The machines in the `nodes` list of the context get
+    the new controller.quorum.bootstrap.servers. Replaces kafka-metadata-quorum remove-controller.
     """
     from logctl.admin.nodes.voters import RemoveVoter
+    from logctl.admin.remote.node_requests import VoterChange
 
-    return RemoveVoter(node, directory_id)
+    return VoterChange(RemoveVoter(node, directory_id))

@@ -167,7 +167,7 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
             "if the data is lost for good, start the node with an empty log directory, and it copies its replicas again"
         )
     if node_id in evidence.machines:
-        return f"read the node's log with `logctl node logs {node_id}`, then start the node's service on its machine"
+        return f"read the node's log with `logctl node logs {node_id}`, then run `logctl node start {node_id}`"
     if node_id in evidence.view.brokers:
         return f"check that the broker runs, and that {evidence.view.brokers[node_id].address} is reachable"
     return f"start the node on its machine, or remove it permanently with `logctl node decommission {node_id} --drain`"
@@ -181,8 +181,10 @@ def _start_remedies(evidence: Evidence, broker: int, down: set[int]) -> list[Rem
     if broker in evidence.emptied:
         return [start_remedy(f"start broker {broker} with an empty log directory", [broker])]
     if not _startable(evidence, broker):
-        has_log = broker in evidence.machines
-        return [read_remedy(f"show the log of node {broker}", ["node", "logs", str(broker)])] if has_log else []
+        if broker not in evidence.machines:
+            return []
+        log = read_remedy(f"show the log of node {broker}", ["node", "logs", str(broker)])
+        return [log] if broker in evidence.view.brokers else [log, start_remedy(f"start broker {broker}", [broker])]
     verb = "resume" if broker in evidence.suspended else "start"
     remedies = [start_remedy(f"{verb} broker {broker}", [broker])]
     every = [node_id for node_id in sorted(down) if _startable(evidence, node_id)]

@@ -108,7 +108,7 @@ def irreversible_steps(plan: Plan) -> list[Step]:
     return [step for step in plan.steps if _undo_obstacle(step, gone)]
 
 
-_LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside")
+_LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside", "unit.disable")
 
 _RESTORABLE: Final = ("config.change", "tier.configure")
 """Actions that can be taken back and made again even where they delete records: the settings themselves come back."""

@@ -19,6 +19,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each
 
 _RESTARTS: Final = ("restart.node", "service.restart", "engine.switch", "program.replace")
+_DEPARTURES: Final = ("node.stop", "unit.disable", "broker.forget")
 _DEFAULT_FACTOR: Final = "default.replication.factor"
 
 
@@ -49,7 +50,7 @@ def of_restarts(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 def of_departures(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the brokers that stay, and whether they are enough for new topics."""
-    leaving = {int(step.arguments["node_id"]) for step in plan.steps if step.action in ("node.stop", "broker.forget")}
+    leaving = {int(step.arguments["node_id"]) for step in plan.steps if step.action in _DEPARTURES}
     staying = sorted(session.cluster.refresh(session.deadline, ()).brokers.keys() - leaving) if leaving else []
     if not staying:
         return
@@ -66,13 +67,13 @@ def of_departures(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 def of_voters(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the voters afterwards and how many of them may fail, and the election that the leader's removal causes."""
-    steps = [step for step in plan.steps if step.action in ("voter.add", "voter.remove")]
+    steps = [step for step in plan.steps if step.action in ("voter.add", "vote.add", "voter.remove")]
     quorum = observe(session, SnapshotRequest(resources=(QUORUM,))).states.get(QUORUM) if steps else None
     if not quorum:
         return
     alive = {int(node): bool(voter["alive"]) for node, voter in quorum["voters"].items()}
     for step in steps:
-        if step.action == "voter.add":
+        if step.action != "voter.remove":
             alive[int(step.arguments["node_id"])] = True
         else:
             alive.pop(int(step.arguments["node_id"]), None)

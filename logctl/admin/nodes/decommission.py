@@ -13,8 +13,8 @@ placed on the node meanwhile.
     broker.forget    UnregisterBroker, once it is fenced
     node.set-aside   the directory is renamed, and the node is removed from the folder's settings; nothing is deleted
 
-A node that runs on another machine is drained and loses its vote; then it must be stopped there, and the same command
-goes on. The same holds after any interruption: steps that are done are not repeated.
+A node on another machine that no inventory lists is drained and loses its vote; then it must be stopped there, and the
+same command goes on. The same holds after any interruption: steps that are done are not repeated.
 
 With ZooKeeper a broker has no vote, and its registration ends with its process: draining is all there is to do.
 """
@@ -74,13 +74,15 @@ class LocalNodeFolder(NamedTuple):
 
 class Decommission(NamedTuple):
     """Take a node out of the cluster for good. `drain`: move its replicas away first. `here`: where it lies, if on
-    this machine. With `only_drain` it stays, and holds nothing."""
+    this machine. With `only_drain` it stays, and holds nothing. `is_listed`: the inventory lists its machine, and
+    `remote/machine_decommission.py` adds the steps there."""
 
     node_id: int
     drain: bool = False
     here: LocalNodeFolder | None = None
     only_drain: bool = False
     pace: MoveLimits = MoveLimits()
+    is_listed: bool = False
 
     def check(self) -> None:
         self.pace.check()
@@ -97,7 +99,8 @@ class Decommission(NamedTuple):
             if not isinstance(failure, NotOffered):
                 raise failure
         title = f"drain node {self.node_id}" if self.only_drain else f"decommission node {self.node_id}"
-        self._refuse_strangers(snapshot)
+        if not self.is_listed:
+            self._refuse_strangers(snapshot)
         _refuse_hidden_topics(self.node_id, snapshot)
         parts = [self._drained(snapshot)]
         if not (self.only_drain or snapshot.uses_zookeeper):
@@ -106,7 +109,7 @@ class Decommission(NamedTuple):
         steps = tuple(step for part in parts for step in part.steps)
         warnings = (*parts[0].warnings, *(() if self.only_drain else self._warnings(snapshot)))
         if not steps:
-            notes = (self._nothing(snapshot),)
+            notes = () if self.is_listed else (self._nothing(snapshot),)
             return Plan(title, notes=notes, warnings=parts[0].warnings, cluster_id=snapshot.cluster_id)
         resources = tuple(change.resource for change in changes)
         return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
@@ -185,7 +188,7 @@ class Decommission(NamedTuple):
                 "node.stop", f"stop node {self.node_id}", self._arguments(), Risk.DISRUPTIVE, (self._directory,)
             )
             parts.append(_Part((), (stop,)))
-        if broker is not None and (own is not None or self.node_id not in snapshot.brokers):
+        if broker is not None and not self._elsewhere(snapshot):
             sentence = f"unregister broker {self.node_id}"
             arguments: BrokerArguments = {"node_id": self.node_id}
             step = Step("broker.forget", sentence, arguments, Risk.DISRUPTIVE, (_broker(self.node_id),))
@@ -209,16 +212,17 @@ class Decommission(NamedTuple):
     # -- words ---------------------------------------------------------------------------------------------------------
 
     def _elsewhere(self, snapshot: Snapshot) -> bool:
-        """Does it run, and not on this machine?"""
-        return self._own(snapshot) is None and self.node_id in snapshot.brokers
+        """Whether the node runs where logctl cannot stop it."""
+        return not self.is_listed and self._own(snapshot) is None and self.node_id in snapshot.brokers
 
     def _warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
         if snapshot.uses_zookeeper:
             stop = f"stop broker {self.node_id} once it is drained: with ZooKeeper, brokers need not be unregistered"
-            return (stop,) if self.node_id in snapshot.brokers else ()
+            return (stop,) if self.node_id in snapshot.brokers and not self.is_listed else ()
         found: tuple[str, ...] = ()
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
-        if str(self.node_id) in quorum["voters"] and successor(quorum, self.node_id, snapshot.brokers) is None:
+        is_voter = str(self.node_id) in quorum["voters"]
+        if is_voter and not self.is_listed and successor(quorum, self.node_id, snapshot.brokers) is None:
             place = local_nodes.data_flag(Path(self.here.folder)) if self.here else ""
             more = f"run `logctl node join --voter{place}` to add a voter"
             found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
@@ -282,7 +286,7 @@ def stop_node(session: Session, arguments: LocalNodeArguments, dry: bool) -> dic
     log_dir, node_id = str(arguments["log_dir"]), int(arguments["node_id"])
     if dry:
         return {}
-    _refuse_while_it_holds(session, node_id)
+    refuse_while_it_holds(session, node_id)
     _refuse_another_node(session.cluster, Path(log_dir), node_id)
     node = local_nodes.describe(Path(log_dir))
     if node.pid is not None and node.pid <= 0:
@@ -317,15 +321,20 @@ def forget_broker(session: Session, arguments: BrokerArguments, dry: bool) -> di
     node_id = int(arguments["node_id"])
     if dry:
         return {}
-    _refuse_while_it_holds(session, node_id)
-    backoff = Backoff()
+    refuse_while_it_holds(session, node_id)
+    wait_until_fenced(session, node_id)
+    return {_broker(node_id): unregister_broker(cluster, node_id, deadline)}
+
+
+def wait_until_fenced(session: Session, node_id: int) -> None:
+    """Wait until the cluster no longer lists a broker that was stopped. Raises DeadlineExceeded."""
+    cluster, deadline, backoff = session.cluster, session.deadline, Backoff()
     while node_id in cluster.refresh(deadline).brokers:
         if deadline.expired:
             raise DeadlineExceeded(
                 f"broker {node_id} is still running", "stop the broker, then repeat the command to decommission it"
             )
         backoff.pause(deadline)
-    return {_broker(node_id): unregister_broker(cluster, node_id, deadline)}
 
 
 def set_aside(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
@@ -365,7 +374,7 @@ def _refuse_hidden_topics(node_id: int, snapshot: Snapshot) -> None:
         )
 
 
-def _refuse_while_it_holds(session: Session, node_id: int) -> None:
+def refuse_while_it_holds(session: Session, node_id: int) -> None:
     now = observe(session, SnapshotRequest(None, resources=(hidden_topics(node_id),)))
     _refuse_hidden_topics(node_id, now)
     mine = held_by(node_id, now, {})

@@ -116,7 +116,10 @@ def _more_voters(view: ClusterView, quorum: Quorum) -> str:
         at = quorum.addresses.get(one.node_id)
         if at and one.node_id not in voters and one.node_id in view.brokers:
             return f"run `logctl cluster quorum-add {one.node_id} --listener {at.split(', ')[0]}` to add a voter"
-    return "start another controller and add it as a voter; for a node run by logctl, use `logctl node join --voter`"
+    return (
+        "start another controller and add it as a voter: use `logctl node join --voter`, or give a machine of the "
+        "inventory the role controller and run `logctl node install`"
+    )
 
 
 _REACHES_LEADER: Final = "check that the node is running and can reach the quorum leader"

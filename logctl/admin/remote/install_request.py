@@ -29,6 +29,7 @@ from logctl.admin.remote.membership import (
 )
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.node_settings import (
+    BOOTSTRAP_SERVERS,
     REPLICATION,
     STATIC_VOTERS,
     Settings,
@@ -44,6 +45,7 @@ from logctl.admin.remote.node_settings import (
     roles_in,
     with_listener_for_old_nodes,
 )
+from logctl.admin.remote.quorum_settings import QuorumSite, SiteVoterChange, present_voters, servers_edit
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError
@@ -81,11 +83,14 @@ class InstallRequest(NamedTuple):
         _refuse_incomplete(chosen, members, context)
         given, executable = self._given(), executable_at(self.executable)
         site = _Site(self, session, chosen, members, given)
-        nodes = site.with_losses(site.with_first_start(tuple(map(site.node, chosen))))
+        nodes = site.with_losses(site.with_first_start(site.with_present_voters(tuple(map(site.node, chosen)))))
         session.deadline.renew()
-        return InstallNodes(
+        operation = InstallNodes(
             nodes, executable, site.security, self.run_as, self.kafka_home, tuple(site.summary()), site.warnings(nodes)
         )
+        if any(node.vote_listener for node in nodes):
+            return SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))
+        return operation
 
     def _given(self) -> dict[str, str]:
         text = read_text(self.config, "--config", max_bytes=SETTINGS_MAX_BYTES) if self.config else ""
@@ -296,6 +301,24 @@ class _Site:
         if is_new and membership.quorum is not None:
             node = node._replace(awaited={"machines": {host.name: "broker" in roles}})
         return node
+
+    def with_present_voters(self, nodes: tuple[PlannedNode, ...]) -> tuple[PlannedNode, ...]:
+        """Each node looks for the quorum at the running cluster's voters, and at those that the plan adds."""
+        membership = self._membership
+        if BOOTSTRAP_SERVERS in (*self._given, *self._request.unset):
+            return nodes
+        if membership is None:
+            present = present_voters(self._session)
+        else:
+            present = None if membership.quorum is None else membership.voters
+        if present is None:
+            return nodes
+        added = {int(node.host.node_id or 0): node.vote_listener for node in nodes if node.vote_listener}
+        voters = {**present, **{node_id: listener.partition("://")[2] for node_id, listener in added.items()}}
+        edited = ((node, servers_edit(node.host, node.settings, voters)) for node in nodes)
+        return tuple(
+            node._replace(settings={**node.settings, **edits}, edits={**node.edits, **edits}) for node, edits in edited
+        )
 
     def with_first_start(self, nodes: tuple[PlannedNode, ...]) -> tuple[PlannedNode, ...]:
         """The last node of a new cluster waits for all, if each voter is installed and the context can log in."""

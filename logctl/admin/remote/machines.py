@@ -156,7 +156,8 @@ runuser -u "$user" -- env SHIV_ROOT="$home/cache" "$python" "$home/logctl" node 
 _TAKE_DOWN: Final = """
 set -e
 unit=$1 keystore=$2 truststore=$3; shift 3
-systemctl disable --now "$unit"
+systemctl disable --now "$unit" || [ -e "$2.removed" ] # systemd no longer knows a decommissioned unit
+rm -f "$2.removed"
 rm -rf -- "$@"
 if [ -e "$keystore" ]; then rm -f "$keystore" "$truststore"; rmdir "${keystore%/*}" 2>/dev/null || true; fi
 systemctl daemon-reload

@@ -20,8 +20,9 @@ from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, Rolling
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.survey import refuse_decommissioned, survey
 from logctl.client.deadline import Deadline
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, Unreachable, UsageError
 
 _KIND: Final = "service"
 
@@ -123,6 +124,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
     facts = rolling_facts(session.cluster, session.deadline)
     chosen = _members(chosen, facts, are_named=bool(names))
     with machines_of(session) as nodes:
+        chosen = _in_use(session, nodes, chosen, facts, are_named=bool(names))
         runs = {host.name: service_run(nodes, host) for host in chosen}
         for host in chosen:
             is_verified = verify_identity(nodes, host, runs[host.name].partition("-")[0], session.cluster.cluster_id)
@@ -135,6 +137,23 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
     session.deadline.renew()
     chosen.sort(key=lambda host: facts.turn(int(host.node_id or 0), bool(runs[host.name])))
     return InventoryNodes(tuple(chosen), runs, facts, options._replace(timeout_s=options.timeout_s or NODE_TIMEOUT_S))
+
+
+def _in_use(
+    session: Session, nodes: RemoteNodes, hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: bool
+) -> list[RemoteHost]:
+    """Return the machines without decommissioned nodes, which the quorum's leader lists as observers for minutes."""
+    found = survey(nodes, [host for host in hosts if host.node_id not in facts.members])
+    for name, machine in found.machines.items() if are_named else ():
+        refuse_decommissioned(nodes.hosts[name], machine)
+    left_out = {name for name, machine in found.machines.items() if machine.is_decommissioned}
+    for name, failure in () if are_named else found.failures.items():
+        if isinstance(failure, Unreachable):
+            session.cluster.warn_operator(
+                f"{name} is left out: its node has no replicas and no vote, and {failure.message}"
+            )
+            left_out.add(name)
+    return [host for host in hosts if host.name not in left_out]
 
 
 def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: bool) -> list[RemoteHost]:

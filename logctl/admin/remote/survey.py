@@ -15,7 +15,7 @@ from logctl.common.errors import LogctlError, OperationFailed
 
 _SURVEY: Final = r"""
 import glob, json, os, pwd, re, sys
-home, settings, unit, keystore, truststore, *directories = sys.argv[1:]
+home, settings, removed, unit, keystore, truststore, *directories = sys.argv[1:]
 def read(path):
     try:
         with open(path, encoding="utf-8", errors="surrogateescape", newline="") as file:
@@ -33,6 +33,7 @@ def owner(path):
 found = {"settings_text": read(settings), "unit_text": read(unit), "truststore": read(truststore)}
 found.update(has_keystore=os.path.exists(keystore), has_records=False, has_dynamic_voters=False)
 found.update(units=[os.path.basename(path) for path in glob.glob(glob.escape(home) + "/*.service")])
+found.update(is_decommissioned=found["settings_text"] is None and os.path.exists(removed))
 found.update(cluster_id=None, directory_id=None, directories={}, owners={}, open_modes={})
 own = [path.strip() for text in values(r"log\.dirs?|metadata\.log\.dir", found["settings_text"])
        for path in text.split(",")]
@@ -66,6 +67,7 @@ class MachineSurvey(NamedTuple):
     unit_text: str | None = None
     truststore: str | None = None
     has_keystore: bool = False
+    is_decommissioned: bool = False
     units: Sequence[str] = ()
     cluster_id: str | None = None
     directory_id: str | None = None
@@ -94,12 +96,17 @@ class SiteSurvey(NamedTuple):
         return {name: machine.settings for name, machine in self.machines.items() if machine.settings}
 
 
+def removed_settings(host: RemoteHost) -> str:
+    """Return the path at which a decommissioned node's settings file is kept."""
+    return f"{places_of(host).settings}.removed"
+
+
 def survey(nodes: RemoteNodes, hosts: Sequence[RemoteHost], more_directories: Sequence[str] = ()) -> SiteSurvey:
     """Machines with the same paths are read in parallel."""
     groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
     for host in hosts:
         places = places_of(host)
-        files = places.home, places.settings, places.unit, places.keystore, places.truststore
+        files = places.home, places.settings, removed_settings(host), places.unit, places.keystore, places.truststore
         directories = *data_directories(host), *directories_in(host.settings), *more_directories
         groups.setdefault((host.sudo, (*files, *directories)), []).append(host.name)
     machines: dict[str, MachineSurvey] = {}
@@ -131,6 +138,14 @@ def refuse_other_service(host: RemoteHost, machine: MachineSurvey) -> None:
         raise OperationFailed(
             f"the node on {host.name} is installed as systemd unit {others[0]}, but the inventory names {host.service}",
             f"add `service: {others[0]}` to the node in the inventory",
+        )
+
+
+def refuse_decommissioned(host: RemoteHost, machine: MachineSurvey) -> None:
+    if machine.is_decommissioned:
+        raise OperationFailed(
+            f"node {host.node_id} on {host.name} was decommissioned",
+            f"install the machine again with `logctl node install {host.name}`, or remove it from the inventory",
         )
 
 

@@ -7,7 +7,7 @@ is the machine, and its state is whether the quorum has a voter with the machine
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, TypedDict
+from typing import Final, NotRequired, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Risk, Step, Undo
@@ -28,11 +28,13 @@ _KIND: Final = "vote"
 
 class VoteArguments(TypedDict):
     node: str
+    node_id: NotRequired[int]
     listeners: list[str]
 
 
 def vote_step(host: RemoteHost, listener: str) -> tuple[Change, Step]:
-    resource, arguments = Resource(_KIND, host.name), VoteArguments(node=host.name, listeners=[listener])
+    resource = Resource(_KIND, host.name)
+    arguments = VoteArguments(node=host.name, node_id=int(host.node_id or 0), listeners=[listener])
     undo = Undo("vote.remove", f"remove node {host.node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
     sentence = f"add node {host.node_id} on {host.name} to the quorum's voters, at {listener}"
     step = Step("vote.add", sentence, arguments, Risk.SAFE, (resource,), undo)

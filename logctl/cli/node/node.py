@@ -94,7 +94,8 @@ def register(app: typer.Typer) -> None:
 def start(
     options: StartingOptions,
     nodes: Annotated[
-        list[int] | None, typer.Argument(metavar="[NODE]...", help="Ids of the local nodes to start.")
+        list[str] | None,
+        typer.Argument(metavar="[NODE]...", help="Ids of the nodes to start, or names of their machines."),
     ] = None,
     config: Config = None,
     settings: Settings = None,
@@ -110,7 +111,7 @@ def start(
     translate: Translate = False,
     from_env: FromEnv = False,
 ) -> int | None:
-    """Start nodes of this machine that are down, or run one node in the foreground for a service manager.
+    """Start nodes that are down, here or over SSH, or run one node in the foreground for a service manager.
 
     NODE is the id of a node that `logctl up` created. The node starts with the options stored in its data folder; a
     suspended node process is resumed. The command waits until the node has joined the cluster, and records the start
@@ -122,12 +123,16 @@ def start(
     unless you add --detach, -b or -C. In other cases, nodes start in the background. A single NODE with --data starts
     even if the audit journal cannot be written.
 
+    A machine in the `nodes` list of the context is started through its systemd unit, also while the whole cluster is
+    down. Its name always means that machine; its id does unless the default data folder has a node with that id.
+
     With --config, the node's directory must have been formatted. Replaces kafka-server-start.
 
     \b
     Examples:
       logctl node start 2 -b localhost:9092
       logctl node start 2 --detach
+      logctl node start kafka-1 kafka-2 -C prod
       logctl node start --config server.properties
       logctl node start --from-env
     """

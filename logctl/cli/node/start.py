@@ -19,9 +19,11 @@ from logctl.local.start_flags import StartFlags
 _CLUSTER_FLAGS: Final = frozenset(("bootstrap", "context", "command_config", "properties"))
 
 
-def start_local(options: StartingOptions, node_ids: Sequence[int], data: Path | None, flags: StartFlags) -> int | None:
+def start_local(options: StartingOptions, nodes: Sequence[str], data: Path | None, flags: StartFlags) -> int | None:
     """Start the nodes; returns the exit code of the change, if the start was one."""
-    names_cluster = not options.typed.isdisjoint(_CLUSTER_FLAGS)
+    has_names = not all(node.removeprefix("-").isdecimal() for node in nodes)
+    node_ids = _ids_of_machines(options, nodes, data) if has_names else list(map(int, nodes))
+    names_cluster = has_names or not options.typed.isdisjoint(_CLUSTER_FLAGS)
     folder = data.absolute() if data else None if names_cluster else _default_folder(node_ids)
     if folder is not None and len(node_ids) == 1 and not options.typed:
         node = next((node for node in local_nodes.nodes_in(folder) if node.node_id == node_ids[0]), None)
@@ -35,6 +37,19 @@ def start_local(options: StartingOptions, node_ids: Sequence[int], data: Path | 
             "omit --log-format, or give --data DIR and the id of one node whose process is not paused (SIGSTOP)",
         )
     return _start_as_change(options, node_ids, folder, names_cluster)
+
+
+def _ids_of_machines(options: StartingOptions, names: Sequence[str], data: Path | None) -> list[int]:
+    from logctl.admin.contexts.inventory import inventory, select
+
+    if data is not None:
+        raise UsageError(f"{' '.join(names)!r} is not a list of node ids", "with --data, give each node id as a number")
+    hosts = inventory(options.common.target.context)[1]
+    chosen = [hosts[name] for name in select(hosts, names)]
+    for host in chosen:
+        if host.node_id is None:
+            raise UsageError(f"{host.name} has no node_id in the inventory", "add node_id to the machine's entry")
+    return [int(host.node_id or 0) for host in chosen]
 
 
 def _default_folder(node_ids: Sequence[int]) -> Path | None:

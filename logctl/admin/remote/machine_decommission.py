@@ -1,0 +1,152 @@
+"""Decommissions a node of the inventory: the plan of `nodes/decommission.py`, with the steps on the machines.
+
+    node-settings.edit, service.restart, vote.add    a spare broker becomes a controller and a voter
+    replicas.move, voter.add, voter.remove           as for any node
+    unit.disable, unit.set-aside                     the node cannot start again, also not after a boot
+    broker.forget
+    node-settings.edit                               the other machines learn the new voters
+
+A machine that cannot be reached keeps its steps. They come last if its broker is down, fail, and so name what is left.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.contexts.inventory_fields import ROLES
+from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.decommission import Decommission
+from logctl.admin.nodes.rolling import RollingOptions
+from logctl.admin.nodes.voters import QUORUM, successor, tolerance
+from logctl.admin.remote.identity import verify_identity
+from logctl.admin.remote.machines import machines_of
+from logctl.admin.remote.node_settings import controller_listener, inventory_edits, roles_in
+from logctl.admin.remote.quorum_settings import ROLE_SETTINGS, QuorumSite, edit_step
+from logctl.admin.remote.services import InventoryNodes, RestartServices, inventory_nodes
+from logctl.admin.remote.survey import refuse_other_service
+from logctl.admin.remote.units import OUT_OF_USE, UnitArguments, formatted_directories, left_to_do, unit_of
+from logctl.admin.remote.votes import vote_step
+from logctl.common.errors import DeadlineExceeded, Declined, Unreachable
+
+
+class MachineDecommission(NamedTuple):
+    """`spares`: the machines that could take over the node's vote, each ready for its restart."""
+
+    operation: Decommission
+    host: RemoteHost
+    site: QuorumSite
+    spares: tuple[InventoryNodes, ...]
+
+    @classmethod
+    def of(cls, session: Session, operation: Decommission, host: RemoteHost) -> MachineDecommission:
+        """Raises Declined if the machine has another node, and the failure of a login."""
+        site = QuorumSite.read(session)
+        if (failure := site.found.failures.get(host.name)) is None:
+            refuse_other_service(host, site.found.machines[host.name])
+            with machines_of(session) as nodes:
+                verify_identity(nodes, host, "", session.cluster.refresh(session.deadline).cluster_id)
+        elif not isinstance(failure, Unreachable | DeadlineExceeded):
+            raise failure
+        spares = (
+            inventory_nodes(session, [name], RollingOptions(False, None)) for name in _spares(session, site, host)
+        )
+        return cls(operation._replace(is_listed=True), host, site, tuple(spares))
+
+    def check(self) -> None:
+        self.operation.check()
+
+    def wants(self) -> SnapshotRequest:
+        wants = self.operation.wants()
+        return wants._replace(resources=(*wants.resources, unit_of(self.host.name)))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        plan, state = self.operation.plan(snapshot), snapshot.states[unit_of(self.host.name)] or {}
+        is_running = self.host.node_id in snapshot.brokers
+        moves = [step for step in plan.steps if step.action not in ("voter.add", "voter.remove", "broker.forget")]
+        votes = [step for step in plan.steps if step.action in ("voter.add", "voter.remove")]
+        forget = [step for step in plan.steps if step.action == "broker.forget"]
+        promotion, machine = self._promotion(snapshot, is_running), self._machine_steps(state)
+        # The spare can restart while the node still serves, or else once the node's replicas have been replaced.
+        steps = [*promotion.steps, *moves] if is_running else [*moves, *promotion.steps]
+        steps += (
+            [*votes, *forget, *machine] if "unreachable" in state and not is_running else [*votes, *machine, *forget]
+        )
+        if not steps:
+            note = f"node {self.host.node_id} is not in the cluster, and {self.host.name} has no node in use"
+            return plan._replace(notes=(note,))
+        changes = (
+            *promotion.changes,
+            *plan.changes,
+            *([Change(machine[0].about[0], {}, OUT_OF_USE)] if machine else ()),
+        )
+        is_replaced = bool(promotion.steps) or len(votes) != 1
+        warnings = (*plan.warnings, *promotion.warnings, *self._warnings(snapshot, state, is_replaced))
+        wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
+        plan = plan._replace(changes=changes, steps=tuple(steps), notes=(), warnings=warnings, wants=wants)
+        return self.site.refreshed(plan, [self.host.name])
+
+    def _promotion(self, snapshot: Snapshot, checks_restart: bool) -> Plan:
+        """Return the steps for the first spare that can restart without interrupting clients."""
+        refusals = []
+        for spare in self.spares:
+            [host] = spare.hosts
+            try:
+                restart = RestartServices(spare).plan(snapshot if checks_restart else snapshot._replace(topics={}))
+            except Declined as refusal:
+                refusals.append(f"{host.name} does not take over the vote, which needs a restart: {refusal.message}")
+                continue
+            present = self.site.found.machines[host.name].settings
+            stated = inventory_edits(host._replace(roles=host.roles or ROLES), present)
+            edits = {
+                name: stated[name] for name in ROLE_SETTINGS if stated.get(name, present.get(name)) != present.get(name)
+            }
+            pairs = [(restart.changes[0], restart.steps[0])]
+            if edits:
+                sentence = f"give node {host.node_id} on {host.name} the role controller and a controller listener"
+                pairs.insert(0, edit_step(host, present, edits, "roles", sentence))
+            pairs.append(vote_step(host, str(controller_listener(host, {**present, **edits}))))
+            changes, steps = zip(*pairs, strict=True)
+            return Plan("", changes, steps, warnings=restart.warnings)
+        return Plan("", warnings=tuple(refusals))
+
+    def _machine_steps(self, state: Mapping[str, Any]) -> list[Step]:
+        if state == OUT_OF_USE:
+            return []
+        host, about = self.host, (unit_of(self.host.name),)
+        arguments = UnitArguments(node=host.name, node_id=self.operation.node_id)
+        machine = self.site.found.machines.get(host.name)
+        directories = ", ".join(formatted_directories(host, machine)) if machine else "the log directories"
+        files = f"{directories} and the settings file" if directories else "the settings file"
+        return [
+            Step("unit.disable", f"stop and disable {host.service} on {host.name}", arguments, Risk.DISRUPTIVE, about),
+            Step("unit.set-aside", f"set {files} on {host.name} aside, deleting nothing", arguments, Risk.SAFE, about),
+        ]
+
+    def _warnings(self, snapshot: Snapshot, state: Mapping[str, Any], is_replaced: bool) -> Iterator[str]:
+        if "unreachable" in state:
+            yield f"{state['unreachable']}; unless the machine answers, this is left to do: {left_to_do(self.host)}"
+        if not is_replaced:
+            advice = "to keep the number of voters, first install another machine with `logctl node install`"
+            voters = (snapshot.states[QUORUM] or {})["voters"]
+            yield from (f"{warning}; {advice}" for warning in tolerance(len(voters) - 1))
+
+
+def _spares(session: Session, site: QuorumSite, leaving: RemoteHost) -> list[str]:
+    """Return the running machines whose roles allow a vote, if an even number of voters would be left and no observer
+    can vote as it is."""
+    if site.voters is None or leaving.node_id not in site.voters or len(site.voters) % 2 == 0 or len(site.voters) == 1:
+        return []
+    snapshot = observe(session, SnapshotRequest(resources=(QUORUM,)))
+    quorum = snapshot.states[QUORUM] or {}
+    if successor(quorum, int(leaving.node_id or 0), snapshot.brokers) is not None:
+        return []
+    alive = {observer["node_id"] for observer in quorum["observers"] if observer["alive"]} - site.voters.keys()
+    installed = site.found.installed()
+    hosts = (site.hosts[name] for name in installed)
+    able = [host for host in hosts if host.node_id in alive and "controller" in (host.roles or ROLES)]
+    able.sort(key=lambda host: ("controller" not in roles_in(installed[host.name]), host.node_id))
+    return [host.name for host in able]

@@ -1,0 +1,297 @@
+"""Starts the systemd unit of a machine, or takes it out of use: the observer and the actions of `unit`.
+
+A machine that cannot be reached has a state too, so that a plan does what is possible elsewhere, and names the rest.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from typing import Final, NamedTuple, TypedDict
+
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.decommission import refuse_while_it_holds, wait_until_fenced
+from logctl.admin.nodes.join import wait_until_in
+from logctl.admin.remote.identity import verify_identity
+from logctl.admin.remote.machines import last_event, machines_of, query_machine, run_script
+from logctl.admin.remote.node_files import data_directories, directories_in, places_of
+from logctl.admin.remote.node_settings import roles_in
+from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.services import host_named, service_run
+from logctl.admin.remote.survey import (
+    MachineSurvey,
+    refuse_decommissioned,
+    refuse_other_service,
+    removed_settings,
+    survey_of,
+)
+from logctl.client.deadline import Deadline
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+
+OUT_OF_USE: Final = {"running": False, "enabled": False, "in_use": False}
+_RUNNING: Final = {"running": True}
+_ROUND_S: Final = 2.0
+_REMOTE_S: Final = 60.0
+
+_STATE: Final = """
+import json, subprocess, sys
+def ask(verb):
+    return subprocess.run(["systemctl", verb, sys.argv[1]], capture_output=True).stdout.decode().strip()
+running = ask("is-active") in ("active", "activating", "deactivating", "reloading")
+print(json.dumps({"running": running, "enabled": ask("is-enabled").startswith("enabled")}))
+"""
+
+_DISABLE: Final = """
+systemctl stop "$1"
+systemctl disable "$1"
+systemctl reset-failed "$1"
+exit 0
+"""
+"""Each command fails for a unit that systemd no longer knows, so the unit's state decides."""
+
+_SET_ASIDE: Final = r"""
+import itertools, json, os, re, sys
+node_id, cluster_id, settings, kept_settings, *directories = sys.argv[1:]
+def free(path, is_taken):
+    names = (path + (".%d" % number if number > 1 else "") for number in itertools.count(1))
+    return next(name for name in names if not is_taken(name))
+for directory in directories:
+    with open(directory + "/meta.properties") as file:
+        ids = dict(re.findall(r"(?m)^\s*(node|broker|cluster)\.id\s*=\s*(\S+)", file.read()))
+    if (ids.get("node", ids.get("broker")), ids.get("cluster", cluster_id)) != (node_id, cluster_id):
+        sys.exit("%s does not belong to node %s of cluster %s" % (directory, node_id, cluster_id))
+kept = []
+for directory in map(os.path.normpath, directories):
+    parent, name = os.path.split(directory)
+    target = free(os.path.join(parent, "removed-" + name), os.path.lexists)
+    try:
+        if os.path.islink(directory):
+            raise OSError
+        os.rename(directory, target)
+    except OSError:  # a mount point keeps its data on its own disk; meta.properties moves last, for a resumed run
+        target = free(directory + "/removed", lambda path: os.path.exists(path + "/meta.properties"))
+        os.makedirs(target, 0o700, exist_ok=True)
+        for name in sorted(os.listdir(directory), key="meta.properties".__eq__):
+            if not re.fullmatch(r"lost\+found|removed(\.\d+)?", name):
+                os.rename(os.path.join(directory, name), os.path.join(target, name))
+    kept.append(target)
+if os.path.exists(settings):
+    os.replace(settings, kept_settings)
+os.sync()
+print(json.dumps({"kept": kept}))
+"""
+
+
+class UnitArguments(TypedDict):
+    node: str
+    node_id: int
+
+
+class StartUnitsArguments(TypedDict):
+    nodes: list[str]
+
+
+def unit_of(name: str) -> Resource:
+    return Resource("unit", name)
+
+
+def formatted_directories(host: RemoteHost, machine: MachineSurvey) -> list[str]:
+    """Return the node's log directories that have data: those of its settings file, else those of the inventory."""
+    return [path for path in directories_in(machine.settings) or data_directories(host) if path in machine.owners]
+
+
+@contextmanager
+def uncounted(deadline: Deadline) -> Iterator[None]:
+    """Extend the deadline by the time of the block: a lost machine must not use up the time for the cluster."""
+    began_s = time.monotonic()
+    try:
+        yield
+    finally:
+        deadline.extend(time.monotonic() - began_s)
+
+
+def _service_state(nodes: RemoteNodes, host: RemoteHost) -> dict[str, bool]:
+    return query_machine(nodes, host, [_STATE, host.service], Deadline(_REMOTE_S))
+
+
+def observe_units(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    """Whether each unit runs and starts at a boot, and whether the node has settings or data in use. A machine that
+    cannot be reached has only `unreachable`, with the reason."""
+    states: dict[str, State] = {}
+    with uncounted(session.deadline), machines_of(session) as nodes:
+        for name in names:
+            host = host_named(nodes, name)
+            try:
+                machine = survey_of(nodes, host)
+                is_in_use = machine.settings_text is not None or bool(formatted_directories(host, machine))
+                states[name] = {**_service_state(nodes, host), "in_use": is_in_use}
+            except (Unreachable, DeadlineExceeded) as error:
+                states[name] = {"unreachable": error.message}
+    return ObservedStates(states, {})
+
+
+# -- starting ----------------------------------------------------------------------------------------------------------
+
+
+class StartUnits(NamedTuple):
+    """Needs no broker. All units start in one step, because no node is ready before a majority of the voters runs."""
+
+    hosts: tuple[RemoteHost, ...]
+    cluster_id: str | None
+
+    def check(self) -> None:
+        """The request has checked the arguments."""
+
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(unit_of(host.name) for host in self.hosts))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        changes, sentences, notes, warnings = [], [], [], []
+        for host in self.hosts:
+            state = snapshot.states[unit_of(host.name)] or {}
+            if state.get("running"):
+                notes.append(f"node {host.node_id} on {host.name} is already running")
+                continue
+            if "unreachable" in state:
+                warnings.append(f"node {host.node_id} starts only if {host.name} answers: {state['unreachable']}")
+            changes.append(Change(unit_of(host.name), {}, _RUNNING))
+            sentences.append(f"start node {host.node_id} on {host.name} ({host.service})")
+        arguments: StartUnitsArguments = {"nodes": [change.resource.name for change in changes]}
+        steps = (Step("unit.start", "; ".join(sentences), arguments, Risk.SAFE),) if changes else ()
+        title = f"start {', '.join(host.name for host in self.hosts)}"
+        return Plan(title, tuple(changes), steps, tuple(notes), tuple(warnings), self.cluster_id, self.wants())
+
+
+def start_units(session: Session, arguments: StartUnitsArguments, dry: bool) -> Outcomes | RunningAction:
+    """The action that starts services, and waits until their nodes have joined the cluster."""
+    names = list(arguments["nodes"])
+    return {} if dry else _starting(session, names)
+
+
+def _starting(session: Session, names: Sequence[str]) -> RunningAction:
+    outcomes = ExplainedOutcomes(list(map(unit_of, names)))
+    started: dict[str, bool] = {}
+    with machines_of(session) as nodes:
+        for name in names:
+            with _failure_in(outcomes, name):
+                started[name] = _start(session, nodes, host_named(nodes, name))
+        session.deadline.renew()
+        for number, (name, is_broker) in enumerate(started.items()):
+            yield Progressed("node", number, len(started))
+            host = nodes.hosts[name]
+            with _failure_in(outcomes, name):
+                _wait_until_joined(session, nodes, host, is_broker)
+                outcomes.sentences[unit_of(name)] = (
+                    f"node {host.node_id} on {name} is running and has joined the cluster"
+                )
+                outcomes.seen[unit_of(name)] = _RUNNING
+    return outcomes
+
+
+@contextmanager
+def _failure_in(outcomes: ExplainedOutcomes, name: str) -> Iterator[None]:
+    try:
+        yield
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        outcomes[unit_of(name)] = error
+
+
+def _start(session: Session, nodes: RemoteNodes, host: RemoteHost) -> bool:
+    """Start the unit; returns whether the node is a broker."""
+    machine = survey_of(nodes, host)
+    refuse_decommissioned(host, machine)
+    refuse_other_service(host, machine)
+    verify_identity(nodes, host, service_run(nodes, host).partition("-")[0], session.expected_cluster_id)
+    last_event(nodes.service([host.name], "start"))
+    return "broker" in (roles_in(machine.settings) if machine.settings else host.roles or ("broker",))
+
+
+def _wait_until_joined(session: Session, nodes: RemoteNodes, host: RemoteHost, is_broker: bool) -> None:
+    run, log = service_run(nodes, host), f"read the node's log with `logctl node logs {host.name}`"
+    while True:
+        with suppress(DeadlineExceeded):
+            wait_until_in(
+                session.cluster, int(host.node_id or 0), session.deadline.at_most(_ROUND_S), is_broker=is_broker
+            )
+            if run and service_run(nodes, host) == run:
+                return
+        if session.deadline.cancelled:
+            raise Cancelled("waiting for the nodes was cancelled; the nodes continue to start")
+        if not run or service_run(nodes, host) != run:
+            raise OperationFailed(f"{host.name}: the process of systemd unit {host.service} ended during startup", log)
+        if session.deadline.expired:
+            raise DeadlineExceeded(
+                f"node {host.node_id} on {host.name} runs, but has not joined the cluster after "
+                f"{session.deadline.timeout_s:g} s",
+                f"the node keeps trying to join, which needs a majority of the voters; {log}",
+            )
+
+
+# -- taking out of use -------------------------------------------------------------------------------------------------
+
+
+def left_to_do(host: RemoteHost) -> str:
+    return f"stop and disable {host.service} on {host.name}, and set its log directories aside"
+
+
+@contextmanager
+def _leaving_machine(session: Session, arguments: UnitArguments) -> Iterator[tuple[RemoteNodes, RemoteHost]]:
+    """Yield the machine once it is known to have the planned node. Raises OperationFailed if it cannot be reached."""
+    with uncounted(session.deadline), machines_of(session) as nodes:
+        host = host_named(nodes, arguments["node"])._replace(node_id=arguments["node_id"])
+        try:
+            verify_identity(nodes, host, "", session.cluster.cluster_id)
+            yield nodes, host
+        except Unreachable as error:
+            raise OperationFailed(
+                f"left to do: {left_to_do(host)} ({error.message})",
+                f"node {host.node_id} registers again if its unit starts: once {host.name} answers, run "
+                f"`logctl node decommission {host.node_id} --drain`",
+            ) from error
+
+
+def disable_unit(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
+    """The action that stops a drained node, and keeps it from starting at a boot."""
+    name, node_id = str(arguments["node"]), int(arguments["node_id"])
+    if dry:
+        return {}
+    refuse_while_it_holds(session, node_id)
+    with _leaving_machine(session, arguments) as (nodes, host):
+        run_script(nodes, host, _DISABLE, [host.service], f"cannot disable {host.service}")
+        _refuse_unit_in_use(host, _service_state(nodes, host))
+    return {unit_of(name): None}
+
+
+def _refuse_unit_in_use(host: RemoteHost, state: Mapping[str, bool]) -> None:
+    if state["running"] or state["enabled"]:
+        raise OperationFailed(
+            f"{host.name}: systemd unit {host.service} is still {'running' if state['running'] else 'enabled'}",
+            f"run `systemctl disable --now {host.service}` as root on {host.name}, and repeat the command",
+        )
+
+
+def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
+    """The action that renames the log directories and the settings file of a stopped node; nothing is deleted."""
+    name, node_id = str(arguments["node"]), int(arguments["node_id"])
+    if dry:
+        return {}
+    wait_until_fenced(session, node_id)  # the inventory may name another unit than the one that runs the node
+    with _leaving_machine(session, arguments) as (nodes, host):
+        _refuse_unit_in_use(host, _service_state(nodes, host))
+        places, directories = places_of(host), formatted_directories(host, survey_of(nodes, host))
+        words = [str(node_id), str(session.cluster.cluster_id), places.settings, removed_settings(host), *directories]
+        kept = query_machine(nodes, host, [_SET_ASIDE, *words], Deadline(_REMOTE_S))["kept"]
+    outcomes = ExplainedOutcomes([unit_of(name)])
+    data = f"its data is kept in {', '.join(kept)}" if kept else "no log directory with data was found"
+    outcomes.sentences[unit_of(name)] = f"stopped and disabled node {node_id} on {name}; {data}"
+    return outcomes
+
+
+ACTIONS: Final = {"start": start_units, "disable": disable_unit, "set-aside": set_unit_aside}
