@@ -7,14 +7,26 @@ import gc
 import os
 import sys
 
-from logctl.cli.shell import streams
-
+_INTERRUPTED = 130
 _OBJECTS_PER_COLLECTION = 20_000
 """Python's own 700 costs a short command 5 % of its time: what is imported stays, and is looked at again and again."""
 
 
 def main() -> int:
     """Run the command that the arguments name; answers the exit code."""
+    try:
+        if os.getpid() == 1:
+            from logctl.common.init_process import fork_under_init
+
+            fork_under_init()
+        return _run()
+    except KeyboardInterrupt:  # during the imports, before the command handles Ctrl-C
+        return _INTERRUPTED
+
+
+def _run() -> int:
+    from logctl.cli.shell import streams
+
     streams.prepare()
     gc.set_threshold(_OBJECTS_PER_COLLECTION)
     atexit.register(gc.freeze)  # the interpreter's last collection would visit every imported object
