@@ -141,7 +141,8 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     """Undo the steps of a recorded cluster change, in reverse order.
 
     The undo is a new change: it is planned against the current cluster, confirmed and verified. Steps that cannot be
-    undone are listed.
+    undone are listed. The id 'last' is refused if the newest change is itself an undo; give the id of that undo to
+    apply the original change again.
 
     \b
     Example:
@@ -151,7 +152,7 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     from logctl.cli.shell.change import change
     from logctl.cli.shell.session import connected
 
-    record = _history().find(required(plan_id, UNNAMED))
+    record = _history().to_undo(required(plan_id, UNNAMED))
     record.refuse_unsettled("undone")
     with connected(_target(call.target, record), call.timeout) as session:
         return change(session, TakeBack(record), call.flags, undoes=record.plan_id)

@@ -177,6 +177,28 @@ class History(NamedTuple):
         interrupted = [record for record in (*moving[-1:], *rolling[-1:]) if record.state == INTERRUPTED]
         return max(interrupted, key=self.records.index, default=newest)
 
+    def to_undo(self, wanted: str, command: str = "logctl audit undo") -> JournalledPlan:
+        """As `find`, but raises Declined if 'last' is itself an undo: to undo that would apply the change again.
+        `command`: the words that take an id, for the hint."""
+        record = self.find(wanted)
+        if wanted != "last" or not self._is_undo(record):
+            return record
+        unfinished = f"finish the undo with `logctl audit resume {record.plan_id}`; " if record.state != DONE else ""
+        raise Declined(
+            f"the last change, plan {record.plan_id}, is itself an undo ({record.title}); "
+            "undoing it would apply the original change again",
+            f"{unfinished}to apply the change again, run `{command} {record.plan_id}`; "
+            "to undo an earlier change, give its id from `logctl audit list`",
+        )
+
+    def _is_undo(self, record: JournalledPlan) -> bool:
+        """The undo of an undo applies the change again, and so counts as a change."""
+        if record.undoes is None:
+            is_rollback = any(step["arguments"].get("is_rollback") for step in record.document["steps"])
+            return is_rollback or record.command.split()[1:3] == ["reassign", "rollback"]
+        undone = next((other for other in self.records if other.plan_id == record.undoes), None)
+        return undone is None or not self._is_undo(undone)
+
     def find(self, wanted: str) -> JournalledPlan:
         """The plan with this id, or the only one whose id begins so; 'last': the newest. Raises UsageError."""
         if wanted == "last" and self.records:

@@ -66,13 +66,16 @@ def grid_table(plan: Plan, width: int = GRID_CELLS) -> PreviewTable:
     return PreviewTable(columns, rows, covered, legend, partial(grid_table, plan))
 
 
-def find_reassignment(source: str, cluster: Cluster, deadline: Deadline) -> NamedReassignment:
-    """In a file, or in the journal by its id or as 'last'. Raises UsageError."""
+def find_reassignment(
+    source: str, cluster: Cluster, deadline: Deadline, *, for_rollback: bool = False
+) -> NamedReassignment:
+    """In a file, or in the journal by its id or as 'last'. Raises UsageError, and Declined for the rollback of a 'last'
+    that is itself a rollback."""
     if source == STDIN or os.path.exists(source):
         return NamedReassignment(source_name(source), read_reassignment(source), None)
-    moving = tuple(one for one in reassignments_of(cluster, deadline) if targets_of(one))
+    history = History(tuple(plan for plan in reassignments_of(cluster, deadline) if targets_of(plan)), 0)
     try:
-        record = History(moving, 0).find(source)
+        record = history.to_undo(source, "logctl reassign rollback") if for_rollback else history.find(source)
     except UsageError:
         hint = "run `logctl reassign list` to list the reassignment ids"
         raise UsageError(

@@ -119,7 +119,7 @@ class RollBack(NamedTuple):
         self.limits.check()
 
     def resolve(self, session: Session) -> Reassign:
-        name, targets, record = find_reassignment(self.source, session.cluster, session.deadline)
+        name, targets, record = find_reassignment(self.source, session.cluster, session.deadline, for_rollback=True)
         if record is not None:
             record.refuse_unsettled("rolled back")
         if not all(target.origin for target in targets):

@@ -138,8 +138,13 @@ def test_a_setting_is_put_back_to_what_it_was(shell: Shell, name: str) -> None:
     assert shell.states() == ["done", "undone", "done"]
     again = shell("audit", "undo", shell.json("audit", "list")["plans"][1]["name"], code=5)
     assert "it was undone by" in again.err
-    shell("audit", "undo", "last")
-    assert shell.setting(name, "retention.ms") == "2000", "what was taken back is taken back"
+    undo_id = shell.json("audit", "list")["plans"][2]["name"]
+    assert f"logctl audit undo {undo_id}" in shell("audit", "undo", "last", "-y", code=5).err
+    assert shell.setting(name, "retention.ms") == "1000", "a second undo does not apply the change again"
+    shell("audit", "undo", undo_id)
+    assert shell.setting(name, "retention.ms") == "2000"
+    shell("audit", "undo", "last", "-y")
+    assert shell.setting(name, "retention.ms") == "1000", "a change that was applied again can be undone again"
 
 
 def test_a_step_without_an_undo_is_reported(shell: Shell, name: str) -> None:
