@@ -338,6 +338,9 @@ def upgrade(
     *,
     rolling: Annotated[bool, Argument("Upgrade all nodes, one at a time.")] = False,
     executable: Annotated[str | None, Argument("The new single-file logctl executable.", "FILE")] = None,
+    previous: Annotated[
+        bool, Argument("Return to the logctl build that the nodes ran before the last upgrade, finished or not.")
+    ] = False,
     kafka_home: MachineKafkaHome = None,
     blocking: Blocking = False,
     node_timeout: NodeTimeout = None,
@@ -345,13 +348,14 @@ def upgrade(
     """Upgrade nodes that `logctl node install` set up, over SSH, restarting one node at a time.
 
     The checks are those of `logctl node restart`. Nodes that already run the new version are skipped, so one node can
-    be upgraded first. A node that fails to start gets its previous version back; `logctl audit undo` takes all nodes
-    back. Settings and feature levels stay as they are.
+    be upgraded first. A node that fails to start gets its previous version back. `--rolling --previous` returns all
+    nodes to one build, and changes nothing when repeated. A build that does not support the cluster's feature levels is
+    refused. Settings and feature levels stay as they are.
     """
     from logctl.admin.remote.rolling_requests import RollingTarget, Upgrade, rolling_options
 
     target = RollingTarget(nodes, rolling_options(blocking, node_timeout), ssh=True)
-    return Upgrade(target, rolling, executable, kafka_home)
+    return Upgrade(target, rolling, executable, kafka_home, previous)
 
 
 @change(actions="security.store restart.node", risk=Risk.DISRUPTIVE, example={"stage": "allow"})
@@ -394,7 +398,12 @@ def install(
     ],
     *,
     executable: Annotated[
-        str | None, Argument("The single-file logctl executable to install. Default: the running executable.", "FILE")
+        str | None,
+        Argument(
+            "The single-file logctl executable for new machines. Default: the running executable. "
+            "An installed machine keeps its executable; `logctl node upgrade` changes it.",
+            "FILE",
+        ),
     ] = None,
     config: Annotated[
         str | None, Argument("A file with node settings to add or change on each machine.", "FILE")
@@ -429,7 +438,7 @@ def install(
 
     The machines must have Python and be in the `nodes` list of the context. A new node
     joins the cluster if that runs. An installed node gets the rack, roles, listeners and settings of that list, keeps
-    its other settings and its engine, and is not restarted. Undoing an installation keeps the node's data.
+    its other settings, its executable and its engine, and is not restarted. Undoing an installation keeps the data.
     """
     from logctl.admin.remote.install_request import InstallRequest
 
@@ -454,14 +463,15 @@ def diff(
         bool,
         Argument(
             "Exit with code 3 if a machine's settings or systemd unit differ from what the `nodes` list of the context "
-            "specifies."
+            "specifies, if the machines have different builds, or if a node does not run its installed build."
         ),
     ] = False,
 ) -> View:
     """Show the lines in which the settings and the systemd unit of machines differ from the context's `nodes` list.
 
     The machines are read over SSH, and nothing is changed. Secrets are not shown. The column INSTALL says whether
-    `logctl node install` writes the value of the context, or keeps the machine's.
+    `logctl node install` writes the value of the context, or keeps the machine's. The running and the installed build
+    of each machine follow; the digest of the executable in brackets tells builds of one version apart.
     """
     from logctl.admin.remote.drift import drift_view
 

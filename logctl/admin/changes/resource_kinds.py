@@ -187,7 +187,10 @@ _KAFKA: Final = (
         consequences=_assessors("nodes:of_restarts"),
     ),
     ResourceKind(
-        "program", "logctl.admin.remote.programs", "observe_programs", consequences=_assessors("nodes:of_restarts")
+        "program",
+        "logctl.admin.remote.programs",
+        "observe_programs",
+        consequences=_assessors("nodes:of_restarts", "builds:of_other_builds"),
     ),
     ResourceKind(
         "process",

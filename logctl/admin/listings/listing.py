@@ -66,7 +66,7 @@ class View(NamedTuple):
     `plain`: what is printed in place of a table, where the result is a single value. `outcome`: the verdict of a
     registered read, of which the shell makes `code`. `observed`: the data behind the items, for further figures.
     `empty`: the note in place of a listing without items, where "no" and the noun would mislead. `lines`: a text that
-    is printed in place of a table."""
+    is printed in place of a table. `footnotes`: notes that follow a table."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -80,6 +80,7 @@ class View(NamedTuple):
     observed: Any = None
     empty: str = ""
     lines: Sequence[str] | None = None
+    footnotes: Sequence[str] = ()
 
     def document(self) -> dict[str, Any]:
         return {

@@ -15,9 +15,10 @@ from typing import Final
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.remote.drift_listing import DRIFT, MachineDifference
+from logctl.admin.remote.drift_listing import DRIFT, ListedMachineBuild, MachineDifference
 from logctl.admin.remote.file_edits import masked, setting_lines, unit_entries
 from logctl.admin.remote.install_request import inventory_context
+from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.node_files import EngineFlags, directories_in, places_of, start_command, unit_text
 from logctl.admin.remote.node_settings import (
@@ -42,13 +43,62 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     chosen = [hosts[name] for name in select(hosts, names) if names or hosts[name].node_id is not None]
     with machines_of(session) as nodes:
         found = survey(nodes, chosen)
+        builds = site_builds(nodes, [hosts[name] for name in found.machines])
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
+    items += _build_differences(hosts, builds)
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
     empty = matching if checked else "nothing was compared: no machine in the context's inventory has a node_id"
-    return DRIFT.view(items)._replace(errors=found.failures, empty=empty)
+    listed = [_listed_build(name, machine) for name, machine in builds.machines.items()]
+    view = DRIFT.view(items, {**found.failures, **builds.failures}, builds=listed)
+    return view._replace(empty=empty, footnotes=_build_notes(builds))
+
+
+def _listed_build(name: str, machine: MachineBuilds) -> ListedMachineBuild:
+    return {
+        "node": name,
+        "installed": str(machine.installed),
+        "installed_digest": machine.installed.digest,
+        "running": str(machine.running) if machine.running else None,
+        "running_digest": machine.running.digest if machine.running else None,
+        "needs_restart": machine.needs_restart,
+    }
+
+
+def _build_notes(builds: SiteBuilds) -> list[str]:
+    """Returns a line for each group of machines with the same builds."""
+    groups: dict[str, list[str]] = {}
+    for name, machine in builds.machines.items():
+        if machine.needs_restart:
+            text = (
+                f"running {machine.running or 'an unknown build'}; a restart starts the installed {machine.installed}"
+            )
+        else:
+            text = f"{machine.installed} is installed {'and running' if machine.running else 'but stopped'}"
+        groups.setdefault(text, []).append(name)
+    return [f"{', '.join(names)}: {text}" for text, names in groups.items()]
+
+
+def _build_differences(hosts: Mapping[str, RemoteHost], builds: SiteBuilds) -> Iterator[MachineDifference]:
+    """The inventory names no build, so the machines are compared with each other."""
+    is_mixed = len(builds.by_build()) > 1
+    for name, machine in builds.machines.items():
+        values = {"installed build": str(machine.installed)} if is_mixed or machine.needs_restart else {}
+        if machine.needs_restart:
+            values["running build"] = str(machine.running or "unknown")
+        for entry, value in values.items():
+            yield {
+                "node": name,
+                "file": "executable",
+                "path": places_of(hosts[name]).executable,
+                "line": None,
+                "name": entry,
+                "machine": value,
+                "inventory": None,
+                "applied": False,
+            }
 
 
 def differences(host: RemoteHost, machine: MachineSurvey) -> Iterator[MachineDifference]:

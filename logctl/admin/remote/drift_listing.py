@@ -13,8 +13,9 @@ class MachineDifference(TypedDict):
     file: Annotated[
         str,
         "what on the machine differs from the inventory: 'settings' (the node's settings file), "
-        "'unit' (its systemd unit) or 'directory' (a log directory that still needs formatting, "
-        "or that all local users can enter)",
+        "'unit' (its systemd unit), 'directory' (a log directory that still needs formatting, "
+        "or that all local users can enter) or 'executable' (the machines have different builds, or the node needs a "
+        "restart to run the installed build)",
     ]
     path: Annotated[str, "path of the settings file, systemd unit or log directory that differs from the inventory"]
     line: Annotated[
@@ -26,13 +27,26 @@ class MachineDifference(TypedDict):
         str,
         "the setting, systemd unit entry or log directory that differs from the inventory; "
         "'engine' if the machine and the inventory differ in whether the node runs logctl's own broker or "
-        "Apache Kafka; '(file)' if a file is missing",
+        "Apache Kafka; '(file)' if a file is missing; 'installed build' or 'running build' for the executable",
     ]
     machine: Annotated[str | None, "the setting's value on the node's machine, secrets masked; null if not set there"]
     inventory: Annotated[str | None, "the setting's value according to the inventory; null if it gives none"]
     applied: Annotated[
         bool, "whether `logctl node install` would replace the setting's value on the machine with the inventory's"
     ]
+
+
+class ListedMachineBuild(TypedDict):
+    node: Annotated[str, "name of the machine in the inventory"]
+    installed: Annotated[str, "version, commit and digest of the machine's logctl executable"]
+    installed_digest: Annotated[str, "the first 16 digits of the installed executable's SHA-256"]
+    running: Annotated[str | None, "the build of the node's process; null if the node is stopped or its build unknown"]
+    running_digest: Annotated[str | None, "digest of the executable from which the node's process was started"]
+    needs_restart: Annotated[bool, "whether the node runs, but was not started from the installed executable"]
+
+
+class OfMachines(TypedDict):
+    builds: Annotated[list[ListedMachineBuild], "the builds of each machine that has an executable"]
 
 
 def _value(field: str) -> Column:
@@ -52,4 +66,5 @@ DRIFT: Final = Listing(
         Column("INSTALL", lambda item: "writes" if item["applied"] else "keeps"),
         plain("PATH", "path", wide=True),
     ),
+    also=OfMachines,
 )

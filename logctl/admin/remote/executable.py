@@ -6,27 +6,87 @@ Python on one platform; the names of its libraries say which.
 
 from __future__ import annotations
 
+import ast
 import hashlib
 import re
 import sys
 import zipfile
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from logctl.common.build import STAMP, Build, is_commit
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
 _HINT: Final = "run the script packaging/executable in logctl's source checkout, and pass --executable dist/logctl"
 
+_FEATURES_FILE: Final = "site-packages/logctl/engine/controller/versions.py"
+DESCRIBING_FILES: Final = re.compile(rf"^(site-packages/logctl/(__init__\.py|{STAMP})|{_FEATURES_FILE})$")
+"""The members of the archive from which `build_from` learns the build."""
+
+
+class ExecutableBuild(NamedTuple):
+    """The digest identifies the build, because earlier releases all have one version and no commit. `version` and
+    `feature_limits`, the highest level of each feature that the build can read, are None if the file does not say."""
+
+    digest: str
+    version: Build | None = None
+    feature_limits: tuple[tuple[str, int], ...] | None = None
+
+    def __str__(self) -> str:
+        version = self.version and (self.version if self.version.commit else self.version.version)
+        return f"logctl {version} [{self.digest}]" if version else f"logctl [{self.digest}]"
+
+
+def build_from(digest: str, files: Mapping[str, str]) -> ExecutableBuild:
+    """`files`: the texts of the archive's `DESCRIBING_FILES`. They are parsed, and never run."""
+    version = _constants(files.get("site-packages/logctl/__init__.py", "")).get("__version__")
+    commit, _, remark = files.get(f"site-packages/logctl/{STAMP}", "").strip().partition(" ")
+    build = Build(str(version), commit if is_commit(commit) else None, bool(remark)) if version else None
+    tables = _constants(files.get(_FEATURES_FILE, ""))
+    try:
+        ranges = {**tables["SUPPORTED_FEATURES"], **tables.get("CARRIED_FEATURES", {})}
+        return ExecutableBuild(digest, build, tuple((name, int(highest)) for name, (_, highest) in ranges.items()))
+    except (KeyError, TypeError, ValueError):
+        return ExecutableBuild(digest, build)
+
+
+def _constants(source: str) -> dict[str, Any]:
+    """Returns the module's constants that consist of literals and of earlier constants."""
+    constants: dict[str, Any] = {}
+
+    def value_of(node: Any) -> Any:
+        if isinstance(node, ast.Name):
+            return constants[node.id]
+        if isinstance(node, ast.Tuple):
+            return tuple(map(value_of, node.elts))
+        if isinstance(node, ast.Dict):
+            return dict(zip(map(value_of, node.keys), map(value_of, node.values), strict=True))
+        return ast.literal_eval(node)
+
+    with suppress(SyntaxError, ValueError):
+        for statement in ast.parse(source).body:
+            if isinstance(statement, ast.Assign | ast.AnnAssign):
+                target = statement.targets[0] if isinstance(statement, ast.Assign) else statement.target
+                with suppress(KeyError, TypeError, ValueError):
+                    constants[ast.unparse(target)] = value_of(statement.value)
+    return constants
+
 
 class LogctlExecutable(NamedTuple):
     """`suffix`: of the compiled libraries in it (`.cpython-311-x86_64-linux-gnu.so`); empty without any."""
 
     path: str
-    digest: str
+    build: ExecutableBuild
     size: int
     suffix: str
+
+    @property
+    def digest(self) -> str:
+        return self.build.digest
 
     def check_runs_on(self, machine: str, suffix: str) -> None:
         """Raises OperationFailed if the machine's Python needs compiled libraries with another suffix."""
@@ -49,6 +109,9 @@ def executable_at(path: str | None) -> LogctlExecutable:
         data = read_file(place, ARTIFACT_MAX_BYTES)
         with zipfile.ZipFile(place) as archive:
             names = archive.namelist()
+            files = {
+                name: archive.read(name).decode(errors="replace") for name in filter(DESCRIBING_FILES.search, names)
+            }
     except zipfile.BadZipFile:
         raise UsageError(f"{place} is not a single-file logctl executable", _HINT) from None
     except OSError as error:
@@ -57,7 +120,7 @@ def executable_at(path: str | None) -> LogctlExecutable:
     if not data.startswith(b"#!") or "__main__.py" not in names:
         raise UsageError(f"{place} is not a single-file logctl executable", _HINT)
     suffixes = sorted({found[0] for name in names if (found := _LIBRARY.search(name))})
-    return LogctlExecutable(str(place), digest_of(data), len(data), suffixes[0] if suffixes else "")
+    return LogctlExecutable(str(place), build_from(digest_of(data), files), len(data), suffixes[0] if suffixes else "")
 
 
 def digest_of(data: bytes) -> str:

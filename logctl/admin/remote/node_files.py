@@ -65,6 +65,11 @@ class NodePlaces(NamedTuple):
         """The folder of replaced files, each named by its digest."""
         return f"{self.home}/previous"
 
+    @property
+    def build_history(self) -> str:
+        """The digests of the executables that the machine has had (`build_history.py`)."""
+        return f"{self.previous}/builds"
+
 
 def file_bytes(text: str) -> bytes:
     """The content of a text file; bytes that were read from a machine and are not UTF-8 stay as they were."""

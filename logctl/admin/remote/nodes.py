@@ -198,17 +198,25 @@ class RemoteNodes:
         return self._all(hosts, task, timeout_s)
 
     def read_file(
-        self, hosts: Iterable[str] | None, path: str, *, sudo: bool = False, timeout_s: float = COMMAND_TIMEOUT_S
+        self,
+        hosts: Iterable[str] | None,
+        path: str,
+        *,
+        sudo: bool = False,
+        timeout_s: float = COMMAND_TIMEOUT_S,
+        max_bytes: int = _LARGEST_FILE,
     ) -> Generator[RemoteEvent, None, None]:
-        """The content of a file on each host, up to 16 MiB, as `stdout` of RemoteDone."""
+        """The content of a file on each host, by default up to 16 MiB, as `stdout` of RemoteDone."""
 
         def whole(done: RemoteDone) -> RemoteEvent:
             if done.cut:
-                sentence = f"{done.host}: {path} is larger than 16 MiB, the limit for reading a remote file"
+                sentence = (
+                    f"{done.host}: {path} is larger than {max_bytes >> 20} MiB, the limit for reading a remote file"
+                )
                 return RemoteFailed(done.host, OperationFailed(sentence))
             return _checked(f"cannot read {path}")(done._replace(stdout=b"") if done.code else done)
 
-        task = _Task(RemoteCommand(("cat", "--", _absolute(path)), sudo), False, _LARGEST_FILE, whole)
+        task = _Task(RemoteCommand(("cat", "--", _absolute(path)), sudo), False, max_bytes, whole)
         return self._all(hosts, lambda host: task, timeout_s)
 
     def read_log(

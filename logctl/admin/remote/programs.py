@@ -5,7 +5,8 @@ Theory of operation
 A node's program is the digest of its executable and the engine flags of its unit's ExecStart; the settings file stays.
 A step writes these after the cluster was checked, restarts the service, and verifies that the new process has the
 flags and the executable. Replaced executables stay on the machine, so a rollback is the same step with the previous
-program. It is taken at once for a node whose new process fails.
+program. It is taken at once for a node whose new process fails. No other step changes the executable of an installed
+node. `build_history.py` finds the build for a rollback of all nodes.
 """
 
 from __future__ import annotations
@@ -19,10 +20,19 @@ from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Sna
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.engine_switch import LOSSES, METRICS_WARNINGS, or_put_back
+from logctl.admin.nodes.features import list_features
 from logctl.admin.nodes.restart import rolled
 from logctl.admin.nodes.tiered_switch import cluster_tiering
-from logctl.admin.remote.executable import LogctlExecutable, digest_of
+from logctl.admin.remote.build_history import previous_build
+from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, digest_of, executable_at
 from logctl.admin.remote.file_edits import edit_unit, settings_in, unit_entries
+from logctl.admin.remote.machine_builds import (
+    MachineBuilds,
+    builds_of,
+    fetch_executable,
+    remove_unpacked,
+    write_history,
+)
 from logctl.admin.remote.machines import (
     KEEP_FILES,
     last_event,
@@ -34,34 +44,16 @@ from logctl.admin.remote.machines import (
 )
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named, service_run
+from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.node_engines import ENGINE_NAMES
 
 _KIND: Final = "program"
 _QUERY_S: Final = 60.0
-
-_INSPECT: Final = """
-import hashlib, json, os, sys, sysconfig, time
-executable, pid = sys.argv[1:]
-found = {"suffix": sysconfig.get_config_var("EXT_SUFFIX"), "words": None, "is_older": False}
-with open(executable, "rb") as file:
-    found["digest"] = hashlib.sha256(file.read()).hexdigest()[:16]
-try:
-    with open(f"/proc/{pid}/stat", "rb") as file:
-        started_s = (int(file.read().rpartition(b")")[2].split()[19]) + 1) / os.sysconf("SC_CLK_TCK")
-    age_s = time.clock_gettime(time.CLOCK_BOOTTIME) - started_s
-    found["is_older"] = age_s > time.time() - os.stat(executable).st_ctime
-    with open(f"/proc/{pid}/cmdline", "rb") as file:
-        found["words"] = os.fsdecode(file.read()).split("\\0")
-except OSError:
-    pass
-print(json.dumps(found))
-"""
 
 _CHECK_APACHE: Final = """
 ls "$1"/libs/kafka-clients-*.jar >/dev/null 2>&1 || { echo "$1 has no libs/kafka-clients-*.jar" >&2; exit 1; }
@@ -86,6 +78,8 @@ class ReplaceArguments(RemoteRollingArguments):
     program: dict[str, Any]  # as `NodeProgram.state`
     previous: NotRequired[dict[str, Any]]
     source: str | None
+    is_rollback: NotRequired[bool]
+    copy_from: NotRequired[str]  # the machine that has the executable, if the node's own has never had it
 
 
 class NodeProgram(NamedTuple):
@@ -101,17 +95,19 @@ class NodeProgram(NamedTuple):
     def of(cls, state: Mapping[str, Any]) -> NodeProgram:
         return cls(state["executable"], EngineFlags(state["engine"], state["kafka_home"], state["translate"]))
 
-    def __str__(self) -> str:
+    def text(self, builds: Mapping[str, ExecutableBuild]) -> str:
+        """Names the program. `builds`: by digest."""
+        build = builds.get(self.executable, ExecutableBuild(self.executable))
         home = f" in {self.flags.kafka_home}" if self.flags.kafka_home else ""
-        return f"{ENGINE_NAMES[self.flags.engine]}{home} (logctl executable: digest {self.executable})"
+        return str(build) if self.flags.engine == "logctl" else f"{ENGINE_NAMES[self.flags.engine]}{home} under {build}"
 
 
 class Installation(NamedTuple):
-    """`is_running`: the service's process was started from `program`. `suffix`: of the machine's Python modules."""
+    """`is_running`: the service's process was started from `program`."""
 
     program: NodeProgram
     is_running: bool
-    suffix: str
+    machine: MachineBuilds
 
 
 def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
@@ -129,10 +125,25 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
 def installation_of(nodes: RemoteNodes, host: RemoteHost) -> Installation:
     """Raises OperationFailed for a machine whose node was not installed by logctl."""
     flags = EngineFlags.in_command(unit_entries(_unit_of(nodes, host))["ExecStart"])
-    pid = service_run(nodes, host).partition("-")[0] or "0"
-    seen = query_machine(nodes, host, [_INSPECT, places_of(host).executable, pid], Deadline(_QUERY_S))
-    is_running = seen["words"] is not None and not seen["is_older"] and EngineFlags.in_words(seen["words"]) == flags
-    return Installation(NodeProgram(seen["digest"], flags), is_running, seen["suffix"])
+    machine = builds_of(nodes, host)
+    is_running = machine.running == machine.installed and EngineFlags.in_words(machine.words or ()) == flags
+    return Installation(NodeProgram(machine.installed.digest, flags), is_running, machine)
+
+
+def _refuse_unreadable(cluster: Cluster, build: ExecutableBuild) -> None:
+    """Raises Declined if the cluster has a feature level that the build cannot read."""
+    if build.feature_limits is None:
+        return
+    limits = dict(build.feature_limits)
+    for feature in list_features(cluster, Deadline(_QUERY_S)).found:
+        # The quorum, not the table of features, decides on kraft.version; every release reads both of its levels.
+        if feature.level > (highest := limits.get(feature.name, 0)) and feature.name != "kraft.version":
+            raise Declined(
+                f"{build} cannot read the cluster's data: {feature.name} is at level {feature.level}, "
+                f"but that build supports at most {highest}",
+                "choose a newer build, or lower the level with `logctl cluster feature-downgrade`; "
+                "metadata.version cannot be lowered",
+            )
 
 
 def _check_apache(nodes: RemoteNodes, host: RemoteHost, kafka_home: str) -> None:
@@ -151,18 +162,24 @@ def _tier_warnings(cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags
 
 
 class ProgramChoice(NamedTuple):
-    """None leaves that part of a node's program as it is."""
+    """None leaves that part of a node's program as it is. `is_rollback`: take the build before the last upgrade."""
 
     executable: LogctlExecutable | None = None
     engine: str | None = None
     kafka_home: str | None = None
+    is_rollback: bool = False
 
     def applied(self, host: RemoteHost, installed: Installation) -> NodeProgram:
         """Raises UsageError and OperationFailed for a program that the machine cannot run."""
         digest, flags = installed.program
         if self.executable is not None:
             digest = self.executable.digest
-            self.executable.check_runs_on(host.name, installed.suffix)
+            self.executable.check_runs_on(host.name, installed.machine.suffix)
+        if self.is_rollback and flags.engine == "apache":
+            raise UsageError(
+                f"--previous does not apply to {host.name}, which runs Apache Kafka",
+                "name the previous version with --kafka-home DIR or --executable FILE",
+            )
         if self.engine not in (None, flags.engine):
             flags = EngineFlags("apache", None, True) if self.engine == "apache" else EngineFlags()
             if flags.engine == "apache" and self.kafka_home is None:
@@ -182,26 +199,46 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
     programs = {}
     warnings: list[str] = []
     with machines_of(session) as nodes:
+        installations = {host.name: installation_of(nodes, host) for host in machines.hosts}
+        chosen = {host.name: choice.applied(host, installations[host.name]) for host in machines.hosts}
+        if choice.is_rollback:
+            digest = previous_build({name: installed.machine.history for name, installed in installations.items()})
+            chosen = {name: program._replace(executable=digest) for name, program in chosen.items()}
         for host in machines.hosts:
-            installed = installation_of(nodes, host)
-            wanted = choice.applied(host, installed)
+            installed, wanted = installations[host.name], chosen[host.name]
             if wanted.flags.kafka_home is not None:
                 _check_apache(nodes, host, wanted.flags.kafka_home)
             if wanted.flags != installed.program.flags:
                 warnings += _tier_warnings(session.cluster, nodes, host, wanted.flags)
             if wanted != installed.program or not installed.is_running:
-                programs[host.name] = installed.program, wanted
+                programs[host.name] = wanted
     hosts = tuple(host for host in machines.hosts if host.name in programs)
-    return ReplacePrograms(machines._replace(hosts=hosts), programs, choice, tuple(dict.fromkeys(warnings)))
+    operation = ReplacePrograms(
+        machines._replace(hosts=hosts), installations, programs, choice, tuple(dict.fromkeys(warnings))
+    )
+    for digest in {program.executable for program in programs.values() if program.flags.engine == "logctl"}:
+        if digest not in (builds := operation.builds):
+            message = f"no machine has the previous executable any more (digest {digest})"
+            raise OperationFailed(message, "name the build with --executable FILE")
+        _refuse_unreadable(session.cluster, builds[digest])
+    return operation
 
 
 class ReplacePrograms(NamedTuple):
-    """`programs`: the installed and the wanted program, by machine."""
+    """By machine: `installations` of all chosen machines, and the wanted `programs` of those that must restart."""
 
     nodes: InventoryNodes
-    programs: Mapping[str, tuple[NodeProgram, NodeProgram]]
+    installations: Mapping[str, Installation]
+    programs: Mapping[str, NodeProgram]
     choice: ProgramChoice
     tier_warnings: tuple[str, ...] = ()
+
+    @property
+    def builds(self) -> dict[str, ExecutableBuild]:
+        """The given build and those on the machines, by digest."""
+        builds = [build for installed in self.installations.values() for build in installed.machine.builds.values()]
+        builds += [self.choice.executable.build] if self.choice.executable else []
+        return {build.digest: build for build in builds}
 
     def check(self) -> None:
         """The machines were checked when they were read."""
@@ -212,12 +249,16 @@ class ReplacePrograms(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         engine = self.choice.engine
         title = "upgrade the nodes" if engine is None else f"switch the nodes to {ENGINE_NAMES[engine]}"
+        if self.choice.is_rollback:
+            title = "return the nodes to the previous build"
         if not self.programs:
-            program = "the requested version" if engine is None else ENGINE_NAMES[engine]
+            running = dict.fromkeys(installed.program.text(self.builds) for installed in self.installations.values())
+            version = "the previous build" if self.choice.is_rollback else "the requested version"
+            program = f"{version}, {' and '.join(running)}" if engine is None else ENGINE_NAMES[engine]
             return Plan(title, notes=(f"the nodes already run {program}",))
         changes = tuple(
-            Change(Resource(_KIND, name), installed.state(), {**wanted.state(), BY_STEP: True})
-            for name, (installed, wanted) in self.programs.items()
+            Change(Resource(_KIND, name), self.installations[name].program.state(), {**wanted.state(), BY_STEP: True})
+            for name, wanted in self.programs.items()
         )
         warnings = (*self.nodes.warnings(snapshot), *self.tier_warnings)
         if engine is not None:
@@ -234,16 +275,29 @@ class ReplacePrograms(NamedTuple):
         return [warning] if names else []
 
     def _step(self, host: RemoteHost) -> Step:
-        installed, wanted = self.programs[host.name]
+        (installed, _, machine), wanted, builds = self.installations[host.name], self.programs[host.name], self.builds
         arguments, executable = self.nodes.arguments(host), self.choice.executable
         source, program, previous = executable.path if executable else None, wanted.state(), installed.state()
         forward: ReplaceArguments = {**arguments, "program": program, "previous": previous, "source": source}
         back = forward.copy()
         back["program"], back["source"] = back.pop("previous"), None
-        back_sentence = f"restart the node on {host.name}: it will then run {installed}"
+        back_sentence = f"restart the node on {host.name}: {_change_text(wanted, installed, builds)}"
         undo = Undo("program.replace", back_sentence, back, Risk.DISRUPTIVE)
-        sentence = f"restart {self.nodes.name(host)}: it will then run {wanted}"
+        running = installed._replace(executable=(machine.running or machine.installed).digest)
+        sentence = f"restart {self.nodes.name(host)}: {_change_text(running, wanted, builds)}"
+        if self.choice.is_rollback:
+            forward["is_rollback"] = True
+            if wanted.executable not in machine.builds:
+                holders = (
+                    name for name, other in self.installations.items() if wanted.executable in other.machine.builds
+                )
+                forward["copy_from"] = next(holders)
+                sentence += f", with the executable from {forward['copy_from']}"
         return Step("program.replace", sentence, forward, Risk.DISRUPTIVE, (Resource(_KIND, host.name),), undo)
+
+
+def _change_text(old: NodeProgram, new: NodeProgram, builds: Mapping[str, ExecutableBuild]) -> str:
+    return f"it will then run {new.text(builds)}" + (f" in place of {old.text(builds)}" if old != new else "")
 
 
 def observe_programs(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -258,13 +312,13 @@ def observe_programs(session: Session, names: tuple[str, ...]) -> ObservedStates
 
 
 class _ReplacedService(RemoteService):
-    """`data`: the wanted executable; None if the machine has it. `previous`: the program that the plan saw."""
+    """`data`: the wanted executable; None if the machine has it."""
 
-    def __init__(
-        self, nodes: RemoteNodes, host: RemoteHost, wanted: NodeProgram, data: bytes | None, previous: NodeProgram
-    ) -> None:
+    def __init__(self, nodes: RemoteNodes, host: RemoteHost, arguments: ReplaceArguments, data: bytes | None) -> None:
         super().__init__(nodes, host, None)
-        self._wanted, self._data, self._previous = wanted, data, previous
+        self._wanted, self._data = NodeProgram.of(arguments["program"]), data
+        self._previous = NodeProgram.of(arguments.get("previous", arguments["program"]))  # as the plan saw it
+        self._is_rollback = arguments.get("is_rollback", False)
         self._replaced: NodeProgram | None = None
 
     def prepare(self, deadline: Deadline) -> bool:
@@ -289,17 +343,20 @@ class _ReplacedService(RemoteService):
         """Raises OperationFailed if the process has another program, as with a drop-in that overrides the unit."""
         installed = installation_of(self.nodes, self.host)
         if installed.program != self._wanted or not installed.is_running:
+            wanted = self._wanted.text(installed.machine.builds)
             raise OperationFailed(
-                f"{self.host.name}: the restarted node does not run the planned program, which is {self._wanted}",
+                f"{self.host.name}: the restarted node does not run the planned program, which is {wanted}",
                 f"check the node's systemd unit with `systemctl cat {self.host.service}` on the machine",
             )
 
     def _restart_with(self, program: NodeProgram, data: bytes | None, deadline: Deadline) -> None:
         nodes, host, places = self.nodes, self.host, places_of(self.host)
-        installed = installation_of(nodes, host).program
+        installed, _, machine = installation_of(nodes, host)
         if installed.executable != program.executable:
             kept = [places.previous, places.executable, installed.executable]
             run_script(nodes, host, KEEP_FILES, kept, "cannot back up the logctl executable")
+            is_rollback = self._is_rollback and program == self._wanted
+            write_history(nodes, host, machine.history.changed_to(program.executable, is_rollback=is_rollback))
             if data is None:
                 words = [places.previous, program.executable, places.executable]
                 run_script(nodes, host, _TAKE_KEPT, words, "cannot restore the previous logctl executable")
@@ -329,7 +386,31 @@ def replace_program(session: Session, arguments: ReplaceArguments, dry: bool) ->
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
         raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to the changed executable {source}")
-    return {} if dry else _replacing(session, wanted, data, arguments)
+    if not dry:
+        return _replacing(session, wanted, data, arguments)
+    if "previous" not in arguments:  # an undo, which `replacement` has not checked
+        with machines_of(session) as nodes:
+            _check_step(session, nodes, arguments)
+    return {}
+
+
+def _check_step(session: Session, nodes: RemoteNodes, arguments: ReplaceArguments) -> None:
+    """Raises Declined if the new program cannot read the data: the plan may be older than a tiered topic or a feature
+    level."""
+    wanted, source = NodeProgram.of(arguments["program"]), arguments["source"]
+    host = host_named(nodes, arguments["node"])
+    installed = installation_of(nodes, host)
+    if installed.program.flags != wanted.flags:
+        _tier_warnings(session.cluster, nodes, host, wanted.flags)
+    if installed.program != wanted and wanted.flags.engine == "logctl":
+        holder = (
+            builds_of(nodes, host_named(nodes, arguments["copy_from"]))
+            if "copy_from" in arguments
+            else installed.machine
+        )
+        if build := (executable_at(source).build if source else holder.builds.get(wanted.executable)):
+            _refuse_unreadable(session.cluster, build)
+    session.deadline.renew()
 
 
 def _replacing(session: Session, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments) -> RunningAction:
@@ -341,13 +422,28 @@ def _replacing(session: Session, wanted: NodeProgram, data: bytes | None, argume
         return outcomes
 
     with machines_of(session) as nodes:
-        previous = NodeProgram.of(arguments.get("previous", arguments["program"]))
         host = host_named(nodes, arguments["node"])
-        if installation_of(nodes, host).program.flags != wanted.flags:  # the plan may be older than a tiered topic
-            _tier_warnings(cluster, nodes, host, wanted.flags)
+        _check_step(session, nodes, arguments)
+        if "copy_from" in arguments:
+            data = fetch_executable(nodes, host_named(nodes, arguments["copy_from"]), wanted.executable)
             deadline.renew()
-        service = _ReplacedService(nodes, host, wanted, data, previous)
-        return (yield from or_put_back(step(service), service.put_back, arguments, deadline))
+        service = _ReplacedService(nodes, host, arguments, data)
+        try:
+            outcomes = yield from or_put_back(step(service), service.put_back, arguments, deadline)
+        except OperationFailed:
+            _tidy_up(session, nodes, host)
+            raise
+        _tidy_up(session, nodes, host)
+        return outcomes
+
+
+def _tidy_up(session: Session, nodes: RemoteNodes, host: RemoteHost) -> None:
+    """Removes the unpacked old builds. A failure is only a warning, because the node does not depend on that."""
+    try:
+        remove_unpacked(nodes, host)
+    except LogctlError as error:
+        session.cluster.warn_operator(error.message)
+    session.deadline.renew()
 
 
 ACTIONS: Final = {"replace": replace_program}

@@ -112,18 +112,21 @@ class Upgrade(NamedTuple):
     rolling: bool
     executable: str | None
     kafka_home: str | None
+    previous: bool = False
 
     def check(self) -> None:
         _check_home(self.kafka_home)
         if bool(self.target.nodes) == self.rolling:
             raise UsageError("give either the nodes to upgrade, or --rolling for all nodes")
-        if self.executable is None and self.kafka_home is None:
-            raise UsageError(
-                "no version to upgrade the nodes to was given", "give --executable FILE, --kafka-home DIR, or both"
-            )
+        is_named = self.executable is not None or self.kafka_home is not None
+        if is_named and self.previous:
+            raise UsageError("--previous cannot be combined with --executable or --kafka-home", "give only one version")
+        if not is_named and not self.previous:
+            hint = "give --executable FILE, --kafka-home DIR, or both; --previous takes back the last upgrade"
+            raise UsageError("no version to upgrade the nodes to was given", hint)
 
     def resolve(self, session: Session) -> Operation:
-        return _replacement(session, self.target, self.executable, None, self.kafka_home)
+        return _replacement(session, self.target, self.executable, None, self.kafka_home, self.previous)
 
 
 def _check_home(kafka_home: str | None) -> None:
@@ -135,12 +138,17 @@ def _check_home(kafka_home: str | None) -> None:
 
 
 def _replacement(
-    session: Session, target: RollingTarget, executable: str | None, engine: str | None, kafka_home: str | None
+    session: Session,
+    target: RollingTarget,
+    executable: str | None,
+    engine: str | None,
+    kafka_home: str | None,
+    previous: bool = False,
 ) -> Operation:
     from logctl.admin.remote.executable import executable_at
     from logctl.admin.remote.programs import ProgramChoice, replacement
 
-    choice = ProgramChoice(None if executable is None else executable_at(executable), engine, kafka_home)
+    choice = ProgramChoice(None if executable is None else executable_at(executable), engine, kafka_home, previous)
     operation = replacement(session, target.remote(session), choice)
     session.deadline.renew()
     return operation

@@ -1,0 +1,193 @@
+"""The builds on the machines of the inventory: the installed executable, the running one, and those that were replaced.
+
+The executable unpacks itself into a folder of the cache that is named after its build id. A process maps libraries
+from that folder, which identifies its build even after the file was replaced, and also for releases that report no
+build. For a process without such libraries, such as Apache Kafka's JVM, the age of the file decides.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.remote.build_history import BuildHistory
+from logctl.admin.remote.events import RemoteDone, RemoteFailed
+from logctl.admin.remote.executable import DESCRIBING_FILES, ExecutableBuild, build_from, digest_of
+from logctl.admin.remote.machines import answer_of, last_event, run_script
+from logctl.admin.remote.node_files import places_of
+from logctl.admin.remote.nodes import RemoteNodes
+from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES
+
+_COPY_S: Final = 300.0
+
+_SHARED: Final = r"""
+import glob, hashlib, json, os, re, shutil, subprocess, sys, sysconfig, time, zipfile
+def read(path):
+    try:
+        with open(path, "rb") as file:
+            return os.fsdecode(file.read())
+    except OSError:
+        return ""
+def build_id(path):
+    try:
+        with zipfile.ZipFile(path) as archive:
+            return json.loads(archive.read("environment.json"))["build_id"]
+    except (OSError, KeyError, ValueError, zipfile.BadZipFile):
+        return None
+def mapped_ids(pid):
+    return set(re.findall(r"/logctl_([0-9a-f]+)/site-packages/", read(f"/proc/{pid}/maps")))
+"""
+
+_INSPECT: Final = (
+    _SHARED
+    + r"""
+service, executable, previous, history, pattern = sys.argv[1:]
+def described(path):
+    try:
+        with zipfile.ZipFile(path) as archive:
+            names = filter(re.compile(pattern).search, archive.namelist())
+            return {name: archive.read(name)[:8192].decode(errors="replace") for name in names}
+    except zipfile.BadZipFile:
+        return {}
+kept = [path for path in glob.glob(glob.escape(previous) + "/" + "[0-9a-f]" * 16) if zipfile.is_zipfile(path)]
+paths = {os.path.basename(path): path for path in sorted(kept, key=os.path.getctime)}
+answer = {"suffix": sysconfig.get_config_var("EXT_SUFFIX"), "installed": None, "running": None, "words": None}
+answer["history"] = read(history).split() or list(paths)
+if os.path.exists(executable):
+    digest = hashlib.sha256()
+    with open(executable, "rb") as file:
+        while block := file.read(1 << 20):
+            digest.update(block)
+    answer["installed"] = digest.hexdigest()[:16]
+    paths = {answer["installed"]: executable, **paths}
+    shown = subprocess.run(["systemctl", "show", service, "--property=MainPID"], stdout=subprocess.PIPE).stdout
+    pid = "".join(re.findall(r"(?m)^MainPID=(\d+)", shown.decode()))
+    if pid and (stat := read(f"/proc/{pid}/stat")):
+        answer["words"] = read(f"/proc/{pid}/cmdline").split("\0")
+        started_s = (int(stat.rpartition(")")[2].split()[19]) + 1) / os.sysconf("SC_CLK_TCK")
+        if ids := mapped_ids(pid):
+            answer["running"] = next((name for name, path in paths.items() if build_id(path) in ids), None)
+        elif time.clock_gettime(time.CLOCK_BOOTTIME) - started_s <= time.time() - os.path.getctime(executable):
+            answer["running"] = answer["installed"]
+answer["files"] = {name: described(path) for name, path in paths.items()}
+print(json.dumps(answer))
+"""
+)
+
+_REMOVE_UNPACKED: Final = (
+    _SHARED
+    + r"""
+executable, cache = sys.argv[1:]
+needed = {build_id(executable)}.union(*map(mapped_ids, filter(str.isdigit, os.listdir("/proc"))))
+for name in os.listdir(cache) if os.path.isdir(cache) else ():
+    match, path = re.fullmatch(r"\.?logctl_([0-9a-f]+)(\.tmp|_lock)?", name), os.path.join(cache, name)
+    if match and match[1] not in needed:
+        shutil.rmtree(path) if os.path.isdir(path) and not os.path.islink(path) else os.remove(path)
+"""
+)
+
+_WRITE_HISTORY: Final = """
+set -e
+history=$1; shift
+umask 077
+printf '%s\\n' "$@" >"$history.new"; mv -f "$history.new" "$history"
+"""
+
+
+class MachineBuilds(NamedTuple):
+    """`builds`: the installed and the replaced executables, by digest. `running`: None without a process, and for a
+    process whose file is unknown. `words`: the command of the process. `suffix`: of the machine's Python modules."""
+
+    builds: Mapping[str, ExecutableBuild]
+    history: BuildHistory
+    running: ExecutableBuild | None
+    words: Sequence[str] | None
+    suffix: str
+
+    @property
+    def installed(self) -> ExecutableBuild:
+        return self.builds[self.history.installed]
+
+    @property
+    def needs_restart(self) -> bool:
+        """Whether a process runs that was not started from the installed executable."""
+        return self.words is not None and self.running != self.installed
+
+
+class SiteBuilds(NamedTuple):
+    """By the name of the machine. Machines without an executable are left out."""
+
+    machines: Mapping[str, MachineBuilds]
+    failures: Mapping[str, LogctlError]
+
+    def by_build(self) -> dict[ExecutableBuild, list[str]]:
+        """The names of the machines, by their installed build."""
+        names: dict[ExecutableBuild, list[str]] = {}
+        for name, machine in self.machines.items():
+            names.setdefault(machine.installed, []).append(name)
+        return names
+
+
+def site_builds(nodes: RemoteNodes, hosts: Sequence[RemoteHost], timeout_s: float = 60.0) -> SiteBuilds:
+    """Reads the builds of the machines; those with the same paths in parallel."""
+    groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
+    for host in hosts:
+        places = places_of(host)
+        words = host.service, places.executable, places.previous, places.build_history, DESCRIBING_FILES.pattern
+        groups.setdefault((host.sudo, words), []).append(host.name)
+    answers: dict[str, dict[str, Any]] = {}
+    failures: dict[str, LogctlError] = {}
+    for (sudo, arguments), names in groups.items():
+        command = ["python3", "-c", _INSPECT, *arguments]
+        for event in nodes.run(names, command, sudo=sudo, timeout_s=timeout_s, label="read the node's builds"):
+            try:
+                if isinstance(event, RemoteFailed):
+                    raise event.error
+                if isinstance(event, RemoteDone):
+                    answers[event.host] = answer_of(event, nodes.hosts[event.host])
+            except LogctlError as error:
+                failures[event.host] = error
+    installed = (host.name for host in hosts if answers.get(host.name, {}).get("installed"))
+    return SiteBuilds({name: _machine(answers[name]) for name in installed}, failures)
+
+
+def _machine(answer: Mapping[str, Any]) -> MachineBuilds:
+    builds = {digest: build_from(digest, files) for digest, files in answer["files"].items()}
+    history = BuildHistory.of(answer["history"], answer["installed"])
+    return MachineBuilds(builds, history, builds.get(answer["running"]), answer["words"], answer["suffix"])
+
+
+def builds_of(nodes: RemoteNodes, host: RemoteHost) -> MachineBuilds:
+    """Raises the failure of the machine, and OperationFailed for a machine without an executable."""
+    site = site_builds(nodes, [host])
+    for failure in site.failures.values():
+        raise failure
+    if host.name not in site.machines:
+        message = f"{host.name} has no executable {places_of(host).executable}"
+        raise OperationFailed(message, f"run `logctl node install {host.name} --executable FILE`")
+    return site.machines[host.name]
+
+
+def write_history(nodes: RemoteNodes, host: RemoteHost, history: BuildHistory) -> None:
+    words = [places_of(host).build_history, *history.digests]
+    run_script(nodes, host, _WRITE_HISTORY, words, "cannot record the upgrade on the machine")
+
+
+def remove_unpacked(nodes: RemoteNodes, host: RemoteHost) -> None:
+    """Removes the unpacked copies of other executables than the installed, unless a process uses them."""
+    places = places_of(host)
+    words = [_REMOVE_UNPACKED, places.executable, places.cache]
+    run_script(nodes, host, 'exec python3 -c "$@"', words, f"cannot remove the unpacked old builds in {places.cache}")
+
+
+def fetch_executable(nodes: RemoteNodes, host: RemoteHost, digest: str) -> bytes:
+    """Returns the installed or replaced executable with that digest. Raises OperationFailed."""
+    places = places_of(host)
+    path = places.executable if builds_of(nodes, host).installed.digest == digest else f"{places.previous}/{digest}"
+    events = nodes.read_file([host.name], path, sudo=host.sudo, timeout_s=_COPY_S, max_bytes=ARTIFACT_MAX_BYTES)
+    data = last_event(events).stdout
+    if digest_of(data) != digest:
+        raise OperationFailed(f"{host.name}: {path} is damaged", "name the build with --executable FILE")
+    return data
