@@ -2,7 +2,7 @@ name: drain-and-decommission
 description: |
   Move a broker's replicas to the other brokers, then remove the broker from the cluster permanently.
 
-  A node on this machine is stopped automatically. Stop a node on another machine when the playbook asks, then
+  A node on this machine or in the inventory is stopped automatically. Stop any other node when the playbook asks, then
   continue with `logctl playbook resume last`.
 parameters:
   node: {type: broker, description: The id of the broker to remove.}
@@ -23,7 +23,7 @@ steps:
     change: node decommission
     with: {node: "${node}", data: "${data}"}
     undo: none
-  # The step above only takes the vote from a voter that runs on another machine.
+  # The step above only takes the vote from a voter that logctl cannot stop.
   - for_each: broker
     where: broker.id == node
     steps:

@@ -193,7 +193,8 @@ def undrain(
 
 
 @change(
-    actions="replicas.move voter.add voter.remove node.stop broker.forget node.set-aside",
+    actions="replicas.move voter.add voter.remove node.stop broker.forget node.set-aside unit.disable unit.set-aside "
+    "node-settings.edit service.restart vote.add",
     risk=Risk.DISRUPTIVE,
     example={"node": 4, "drain": True},
 )
@@ -209,17 +210,19 @@ def decommission(
 ) -> Unresolved:
     """Remove a node permanently: take it out of the metadata quorum, stop it and unregister it.
 
-    Refused while the node holds replicas, unless --drain is given. A node on this machine is stopped, and its directory
-    is renamed and kept. Stop a node on another machine yourself, then repeat the command. --timeout is the longest time
-    without progress. Replaces kafka-cluster unregister.
+    Refused while the node holds replicas, unless --drain is given. A node on this machine, or on a machine in the
+    `nodes` list of the context, is stopped, and its directories are set aside and kept; its systemd unit is disabled.
+    A spare node takes over the vote first, with a restart if it lacks the role controller. Stop any other node
+    yourself, then repeat the command. --timeout is the longest time without progress. Replaces kafka-cluster unregister.
     """
     from logctl.admin.moves.continuation import ContinuableRequest
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.nodes.decommission import Decommission
     from logctl.admin.nodes.local_node import DecommissionHere
+    from logctl.admin.remote.node_requests import AnyNodeDecommission
 
     pace = pace_or_default(throttle, batch, per_broker, allow)
-    return ContinuableRequest(DecommissionHere(Decommission(node, drain, pace=pace), data))
+    return ContinuableRequest(AnyNodeDecommission(DecommissionHere(Decommission(node, drain, pace=pace), data)))
 
 
 @change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
@@ -255,18 +258,19 @@ def demote(node: Annotated[int, Argument("Id of the broker that gives up partiti
     return DemoteNode(node)
 
 
-@change(actions="process.start", example={"nodes": [2]})
+@change(actions="process.start unit.start", example={"nodes": [2]})
 def start(
-    nodes: Annotated[tuple[int, ...], Argument("Ids of the local nodes to start.", "NODE")], *, data: Data = None
+    nodes: Annotated[tuple[int, ...], Argument("Ids of the nodes to start.", "NODE")], *, data: Data = None
 ) -> Unresolved:
-    """Start stopped nodes on this machine, and wait until they have joined the cluster.
+    """Start stopped nodes, on this machine or over SSH, and wait until they have joined the cluster.
 
     Each node gets the options of its last start. A suspended node process is resumed. The command also works while
     all brokers are down.
     """
     from logctl.admin.nodes.start import StartRequest
+    from logctl.admin.remote.node_requests import AnyNodeStart
 
-    return StartRequest(nodes, data)
+    return AnyNodeStart(StartRequest(nodes, data))
 
 
 @change(actions="restart.node service.restart", risk=Risk.DISRUPTIVE, example={"rolling": True})
@@ -387,7 +391,7 @@ def secure(
 
 
 @change(
-    actions="machine.install vote.add",
+    actions="machine.install vote.add node-settings.edit",
     risk=Risk.DISRUPTIVE,
     example={"nodes": ["kafka-1"], "executable": "dist/logctl"},
 )

@@ -206,6 +206,22 @@ _KAFKA: Final = (
     ResourceKind(
         "machine", "logctl.admin.remote.machines", "observe_machines", shown_by="node logs", needs_broker=False
     ),
+    ResourceKind(
+        "unit",
+        "logctl.admin.remote.units",
+        "observe_units",
+        shown_by="node logs",
+        needs_broker=False,
+        consequences=_assessors("nodes:of_departures"),
+    ),
+    ResourceKind(
+        "node-settings",
+        "logctl.admin.remote.quorum_settings",
+        "observe_settings",
+        shown_by="node diff",
+        needs_broker=False,
+        name_ends_at="@",
+    ),
     ResourceKind("vote", "logctl.admin.remote.votes", "observe_votes"),
     ResourceKind("certificate", "logctl.admin.remote.renewal", "observe_certificates", needs_broker=False),
     ResourceKind("restore", "logctl.admin.tier.restore_run"),

@@ -1,8 +1,8 @@
 """`node diff`: the lines in which the files of installed nodes differ from the inventory.
 
-A machine is compared with the files that a new installation would write. The quorum's addresses and the replication
-defaults depend on the cluster at the time of the installation, and count only where `settings` names them. Without
-`roles` or `listeners` in the inventory, those of the machine are accepted.
+A machine is compared with the files that a new installation would write. The quorum's addresses are those of the
+present voters; the replication defaults depend on the cluster at the time of the installation, and count only where
+`settings` names them. Without `roles` or `listeners` in the inventory, those of the machine are accepted.
 """
 
 from __future__ import annotations
@@ -30,7 +30,8 @@ from logctl.admin.remote.node_settings import (
     new_settings,
     roles_in,
 )
-from logctl.admin.remote.survey import MachineSurvey, survey
+from logctl.admin.remote.quorum_settings import present_voters, servers_edit
+from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, survey
 
 _FROM_CLUSTER: Final = (STATIC_VOTERS, BOOTSTRAP_SERVERS, *REPLICATION)
 _UNORDERED: Final = ("process.roles", "listeners", "advertised.listeners", "listener.security.protocol.map")
@@ -46,11 +47,12 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
         builds = site_builds(nodes, [hosts[name] for name in found.machines])
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
+    found, hosts = _without_decommissioned(session, found), _with_present_voters(session, hosts, found)
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     items += _build_differences(hosts, builds)
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
-    empty = matching if checked else "nothing was compared: no machine in the context's inventory has a node_id"
+    empty = matching if checked else "nothing was compared: no machine in the inventory has a node_id and a node"
     listed = [_listed_build(name, machine) for name, machine in builds.machines.items()]
     view = DRIFT.view(items, {**found.failures, **builds.failures}, builds=listed)
     return view._replace(empty=empty, footnotes=_build_notes(builds))
@@ -99,6 +101,25 @@ def _build_differences(hosts: Mapping[str, RemoteHost], builds: SiteBuilds) -> I
                 "inventory": None,
                 "applied": False,
             }
+
+
+def _without_decommissioned(session: Session, found: SiteSurvey) -> SiteSurvey:
+    removed = [name for name, machine in found.machines.items() if machine.is_decommissioned]
+    if removed:
+        session.front_end.note(f"decommissioned, and not compared: {', '.join(removed)}")
+    return found._replace(machines={name: machine for name, machine in found.machines.items() if name not in removed})
+
+
+def _with_present_voters(session: Session, hosts: Mapping[str, RemoteHost], found: SiteSurvey) -> dict[str, RemoteHost]:
+    """Return the machines as if the inventory stated the addresses of the running cluster's voters."""
+    dynamic = {name: settings for name, settings in found.installed().items() if BOOTSTRAP_SERVERS in settings}
+    voters = present_voters(session) if dynamic else None
+    if dynamic and voters is None:
+        session.front_end.note(f"{BOOTSTRAP_SERVERS} was not compared: the cluster did not report its voters")
+    return {
+        name: host._replace(settings={**host.settings, **servers_edit(host, dynamic.get(name, {}), voters)})
+        for name, host in hosts.items()
+    }
 
 
 def differences(host: RemoteHost, machine: MachineSurvey) -> Iterator[MachineDifference]:

@@ -37,11 +37,13 @@ start() {{
 }}
 case $1 in
     is-active) runs && echo active || {{ echo inactive; exit 3; }} ;;
-    enable) ln -sf "$2" "$unit" ;;
+    enable) ln -sf "$2" "$unit"; touch "$unit.enabled" ;;
+    is-enabled) [ -e "$unit.enabled" ] && echo enabled || echo disabled ;;
     start) runs || start ;;
     show) runs && echo "MainPID=$(cat "$unit.pid")" || echo MainPID=0 ;;
     restart) stop; start ;;
-    stop | disable) stop ;;
+    stop) stop ;;
+    disable) stop; rm -f "$unit.enabled" ;;
 esac
 """
 
