@@ -29,7 +29,7 @@ _KINDS: Final = (
     ForeignKind(
         r"KAFKA_(VERSION|LOG4J_\w+|TOOLS_LOG4J_LOGLEVEL|GC_LOG_OPTS|DEBUG)",
         "this node is logctl, and has no JVM or Log4j",
-        "the node logs to standard error",
+        "the node's log is the container's output",
     ),
     ForeignKind(
         r"KAFKA_JMX_(PORT|HOSTNAME)|JMX_PORT",

@@ -25,6 +25,8 @@ ROOT_VARIABLE: Final = "LOGCTL_CONTAINER_ROOT"
 DEFAULT_CLUSTER_ID: Final = "5L6g3nShT-eMCtK--X86sw"
 """That of Apache's image, so that the volumes of both images fit each other."""
 _DEFAULTS_PLACE: Final = "the image's defaults"
+_BEHIND_NAT: Final = dict.fromkeys(("max.connections.per.ip", "max.connection.creation.rate"), str(2**31 - 1))
+"""All clients of a published port have one address, so no limit applies per address. `max.connections` still does."""
 _SINGLE_NODE: Final = {
     "process.roles": "broker,controller",
     "controller.listener.names": "CONTROLLER",
@@ -75,7 +77,7 @@ def _last_of_each(entries: Sequence[ConfigFileEntry]) -> Collection[ConfigFileEn
 
 def _defaults(given: Collection[str], root: Path, *, is_single: bool) -> dict[str, str]:
     """Return the defaults of Apache's image where they differ from this node's."""
-    defaults = {"listeners": "PLAINTEXT://:9092"}
+    defaults = {"listeners": "PLAINTEXT://:9092"} | _BEHIND_NAT
     if "log.dir" not in given:
         defaults["log.dirs"] = str(root / "tmp" / ("kraft-combined-logs" if is_single else "kafka-logs"))
     if is_single:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.engine.config.settings import Settings
@@ -14,6 +15,9 @@ from logctl.local.container.settings import ContainerSettings, container_setting
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, check_format, given_settings
 
+_APACHE_READY: Final = "In Apache Kafka's words: Transitioning from RECOVERY to RUNNING; Kafka Server started"
+"""Testcontainers and many scripts wait for one of these two phrases in the log."""
+
 
 def run_from_variables(variables: Mapping[str, str], flags: StartFlags, reporter: Reporter) -> None:
     """Run the node until it is stopped. Raises LogctlError."""
@@ -24,7 +28,7 @@ def run_from_variables(variables: Mapping[str, str], flags: StartFlags, reporter
         node_log.log_event("settings", remark)
     for message in format_if_new(container):
         node_log.log_event("start", message)
-    run_entries(container.entries, node_log)
+    run_entries(container.entries, node_log, lambda addresses: node_log.log_event("ready", _APACHE_READY))
 
 
 def format_if_new(container: ContainerSettings) -> list[str]:
