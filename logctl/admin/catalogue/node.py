@@ -193,8 +193,8 @@ def undrain(
 
 
 @change(
-    actions="replicas.move voter.add voter.remove node.stop broker.forget node.set-aside unit.disable unit.set-aside "
-    "node-settings.edit service.restart vote.add",
+    actions="replicas.move voter.add voter.remove node.stop broker.forget node.set-aside unit.disable "
+    "unit.set-aside node-settings.edit service.restart vote.add",
     risk=Risk.DISRUPTIVE,
     example={"node": 4, "drain": True},
 )
@@ -213,7 +213,8 @@ def decommission(
     Refused while the node holds replicas, unless --drain is given. A node on this machine, or on a machine in the
     `nodes` list of the context, is stopped, and its directories are set aside and kept; its systemd unit is disabled.
     A spare node takes over the vote first, with a restart if it lacks the role controller. Stop any other node
-    yourself, then repeat the command. --timeout is the longest time without progress. Replaces kafka-cluster unregister.
+    yourself, then repeat the command. --timeout is the longest time without progress.
+    Replaces kafka-cluster unregister.
     """
     from logctl.admin.moves.continuation import ContinuableRequest
     from logctl.admin.moves.limits import pace_or_default

@@ -44,7 +44,9 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     chosen = [hosts[name] for name in select(hosts, names) if names or hosts[name].node_id is not None]
     with machines_of(session) as nodes:
         found = survey(nodes, chosen)
-        builds = site_builds(nodes, [hosts[name] for name in found.machines])
+        builds = site_builds(
+            nodes, [hosts[name] for name, machine in found.machines.items() if not machine.is_decommissioned]
+        )
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
     found, hosts = _without_decommissioned(session, found), _with_present_voters(session, hosts, found)

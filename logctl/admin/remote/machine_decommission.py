@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.state_check import agrees
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.contexts.session import Session
@@ -114,7 +115,7 @@ class MachineDecommission(NamedTuple):
         return Plan("", warnings=tuple(refusals))
 
     def _machine_steps(self, state: Mapping[str, Any]) -> list[Step]:
-        if state == OUT_OF_USE:
+        if agrees(state, OUT_OF_USE):
             return []
         host, about = self.host, (unit_of(self.host.name),)
         arguments = UnitArguments(node=host.name, node_id=self.operation.node_id)

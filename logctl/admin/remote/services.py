@@ -20,7 +20,7 @@ from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, Rolling
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.admin.remote.survey import refuse_decommissioned, survey
+from logctl.admin.remote.survey import decommissioned, survey
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, Unreachable, UsageError
 
@@ -144,9 +144,9 @@ def _in_use(
 ) -> list[RemoteHost]:
     """Return the machines without decommissioned nodes, which the quorum's leader lists as observers for minutes."""
     found = survey(nodes, [host for host in hosts if host.node_id not in facts.members])
-    for name, machine in found.machines.items() if are_named else ():
-        refuse_decommissioned(nodes.hosts[name], machine)
     left_out = {name for name, machine in found.machines.items() if machine.is_decommissioned}
+    if are_named and left_out:
+        raise decommissioned(nodes.hosts[min(left_out)])
     for name, failure in () if are_named else found.failures.items():
         if isinstance(failure, Unreachable):
             session.cluster.warn_operator(

@@ -141,12 +141,12 @@ def refuse_other_service(host: RemoteHost, machine: MachineSurvey) -> None:
         )
 
 
-def refuse_decommissioned(host: RemoteHost, machine: MachineSurvey) -> None:
-    if machine.is_decommissioned:
-        raise OperationFailed(
-            f"node {host.node_id} on {host.name} was decommissioned",
-            f"install the machine again with `logctl node install {host.name}`, or remove it from the inventory",
-        )
+def decommissioned(host: RemoteHost) -> OperationFailed:
+    """Return the refusal of a command that needs the node on a decommissioned machine."""
+    return OperationFailed(
+        f"node {host.node_id} on {host.name} was decommissioned",
+        f"install the machine again with `logctl node install {host.name}`, or remove it from the inventory",
+    )
 
 
 def _machine(done: RemoteDone, host: RemoteHost) -> MachineSurvey:

@@ -25,7 +25,7 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.services import host_named, service_run
 from logctl.admin.remote.survey import (
     MachineSurvey,
-    refuse_decommissioned,
+    decommissioned,
     refuse_other_service,
     removed_settings,
     survey_of,
@@ -74,10 +74,12 @@ for directory in map(os.path.normpath, directories):
             raise OSError
         os.rename(directory, target)
     except OSError:  # a mount point keeps its data on its own disk; meta.properties moves last, for a resumed run
-        target = free(directory + "/removed", lambda path: os.path.exists(path + "/meta.properties"))
+        ignored = directory + "/lost+found"  # the only folder that a new node accepts in its log directory
+        os.makedirs(ignored, 0o700, exist_ok=True)
+        target = free(ignored + "/removed", lambda path: os.path.exists(path + "/meta.properties"))
         os.makedirs(target, 0o700, exist_ok=True)
         for name in sorted(os.listdir(directory), key="meta.properties".__eq__):
-            if not re.fullmatch(r"lost\+found|removed(\.\d+)?", name):
+            if name != "lost+found":
                 os.rename(os.path.join(directory, name), os.path.join(target, name))
     kept.append(target)
 if os.path.exists(settings):
@@ -129,7 +131,8 @@ def observe_units(session: Session, names: tuple[str, ...]) -> ObservedStates:
             try:
                 machine = survey_of(nodes, host)
                 is_in_use = machine.settings_text is not None or bool(formatted_directories(host, machine))
-                states[name] = {**_service_state(nodes, host), "in_use": is_in_use}
+                files = {"in_use": is_in_use, "decommissioned": machine.is_decommissioned}
+                states[name] = {**_service_state(nodes, host), **files}
             except (Unreachable, DeadlineExceeded) as error:
                 states[name] = {"unreachable": error.message}
     return ObservedStates(states, {})
@@ -157,6 +160,8 @@ class StartUnits(NamedTuple):
             if state.get("running"):
                 notes.append(f"node {host.node_id} on {host.name} is already running")
                 continue
+            if state.get("decommissioned"):
+                raise decommissioned(host)
             if "unreachable" in state:
                 warnings.append(f"node {host.node_id} starts only if {host.name} answers: {state['unreachable']}")
             changes.append(Change(unit_of(host.name), {}, _RUNNING))
@@ -206,7 +211,8 @@ def _failure_in(outcomes: ExplainedOutcomes, name: str) -> Iterator[None]:
 def _start(session: Session, nodes: RemoteNodes, host: RemoteHost) -> bool:
     """Start the unit; returns whether the node is a broker."""
     machine = survey_of(nodes, host)
-    refuse_decommissioned(host, machine)
+    if machine.is_decommissioned:
+        raise decommissioned(host)
     refuse_other_service(host, machine)
     verify_identity(nodes, host, service_run(nodes, host).partition("-")[0], session.expected_cluster_id)
     last_event(nodes.service([host.name], "start"))
