@@ -83,13 +83,20 @@ def describe(log_dir: Path) -> LocalNode:
     described = _description(log_dir)
     if described is None or (holder is not None and described.pid != holder):
         identity = read_properties(log_dir / "meta.properties")
-        node_id, cluster_id = int(identity.get("node.id", -1)), identity.get("cluster.id", "")
+        node_id, cluster_id = _node_id(log_dir, identity.get("node.id", "")), identity.get("cluster.id", "")
         state, engine = "starting" if holder else "stopped", _engine_of_node(log_dir.parent, node_id)
         return LocalNode(node_id, cluster_id, str(log_dir), state, holder, engine=engine)
     if holder is not None or is_apache_process(described):
         return described
     in_order = described.engine == "apache" and (log_dir / CLEAN_SHUTDOWN).exists()
     return replace(described, state="stopped" if in_order else "died", pid=None, addresses=[], metrics_address=None)
+
+
+def _node_id(log_dir: Path, stored: str) -> int:
+    """The id in meta.properties; if that is damaged, the id in the directory's name, so that the node's start reports
+    the damage; or else -1."""
+    texts = stored, log_dir.name.removeprefix("node-") if log_dir.name.startswith("node-") else ""
+    return next((int(text) for text in texts if text.isascii() and text.isdecimal() and len(text) <= 10), -1)
 
 
 def _engine_of_node(data: Path, node_id: int) -> str:

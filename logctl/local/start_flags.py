@@ -169,6 +169,12 @@ def refuse_other_port(folder: Path, port: int | None, now: int) -> None:
 
 
 def no_such_node(folder: Path, node_id: int, known: Sequence[int]) -> UsageError:
+    if unnamed := [node for node in local_nodes.nodes_in(folder) if node.node_id < 0]:
+        file = Path(unnamed[0].log_dir) / "meta.properties"
+        return UsageError(
+            f"cannot find node {node_id}: {file} is damaged, and has no valid node.id",
+            f"restore {file} from a backup, or write it again with version=1, cluster.id, node.id and directory.id",
+        )
     there = ", ".join(map(str, known)) or "none"
     return UsageError(f"there is no node {node_id} in {folder}", f"known nodes: {there}")
 
