@@ -154,8 +154,9 @@ def run_command(
       logctl service registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
     from logctl.services.registry.model.packages import require_registry_packages
-    from logctl.services.registry.server.protection import HttpsOptions, read_passwords, tls_contexts
+    from logctl.services.registry.server.protection import HttpsOptions, tls_contexts
     from logctl.services.runtime.listening import check_exposure
+    from logctl.services.runtime.login_options import read_passwords
 
     require_registry_packages()
     store = _store_settings(topic, group, unrelated_groups or [], session_timeout, compatibility)

@@ -10,6 +10,9 @@ if TYPE_CHECKING:
     pass
 
 SETTING: Final = "metrics.listener"
+PASSWORD_SETTING: Final = "metrics.password.file"
+METRICS_USER: Final = "metrics"
+"""The user of every metrics endpoint that has a password."""
 PORT_FILE: Final = ".logctl-metrics-port"
 """In a node's first log directory: the port that was chosen for port 0."""
 _ADDRESS: Final = re.compile(r"(?:\[([0-9A-Za-z:.%]+)\]|([\w.-]+)):(\d{1,5})", re.ASCII)

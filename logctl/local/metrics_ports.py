@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.common.errors import UsageError
-from logctl.common.metrics_listener import SETTING, parse_address
+from logctl.common.metrics_listener import PASSWORD_SETTING, SETTING, parse_address
 from logctl.common.ports import refuse_taken
 from logctl.local import start_options
 from logctl.local.node_engines import load_engines
@@ -87,5 +87,7 @@ def refuse_taken_metrics_ports(layout: ClusterLayout, node_ids: Sequence[int], c
 
 
 def without_kept_metrics(chosen: StartChoice) -> list[ConfigFileEntry]:
-    """The settings of all nodes for Apache Kafka. A stored metrics.listener stays in the folder for logctl's broker."""
-    return [entry for entry in chosen.entries(0) if entry.name != SETTING or SETTING in chosen.given]
+    """The settings of all nodes for Apache Kafka. Stored settings of the metrics endpoint stay in the folder for
+    logctl's broker."""
+    kept = {SETTING, PASSWORD_SETTING} - chosen.given
+    return [entry for entry in chosen.entries(0) if entry.name not in kept]

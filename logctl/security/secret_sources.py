@@ -118,6 +118,13 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
         raise UsageError(f"{purpose}: {path} is not valid UTF-8", f"save {path} as UTF-8") from None
 
 
+def password_in(path: str, purpose: str) -> Secret:
+    """The password in a file that only its owner may read. Raises UsageError, also for an empty file."""
+    if not (text := from_file(path, purpose)):
+        raise UsageError(f"{purpose}: {path} is empty", f"write a password into {path}")
+    return Secret(text)
+
+
 def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> None:
     """Raises UsageError for a file whose mode lets other users read or write it."""
     if others_may_enter(status):

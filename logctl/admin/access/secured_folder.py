@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.secured_folder import ADMIN, admin_properties, login_properties, make_private
 from logctl.security.secrets import Secret
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.contexts import Context
 
 CERTIFICATE_DAYS: Final = 825
 
@@ -60,10 +63,33 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
 
     name, path = folder.name, str(admin_properties(folder))
     everywhere = [address for node in local_nodes.nodes_in(folder) for address in node.addresses] or addresses
-    context = made(name, ",".join(everywhere), (), path, None, None, "none")
+    context = _with_logins(made(name, ",".join(everywhere), (), path, None, None, "none"), folder)
     with changing() as held:
         before = held[0].contexts.get(name)
         if before is not None and before.command_config != path:
             raise UsageError(f"a context named {name} already exists for another cluster")
         after = held[0].with_context(context)
         held.append(after if after.current else after._replace(current=name))
+
+
+def add_service_logins(folder: Path) -> None:
+    """Give the logins of the folder's services to the contexts that have its first user's login. Raises UsageError."""
+    from logctl.admin.contexts.contexts import changing
+
+    with changing() as held:
+        for context in held[0].contexts.values():
+            is_of_folder = context.command_config == str(admin_properties(folder))
+            if is_of_folder and (changed := _with_logins(context, folder)) != context:
+                held.append(held[-1].with_context(changed))
+
+
+def _with_logins(context: Context, folder: Path) -> Context:
+    """The context with references to the folder's login files, for the services whose URL it leaves open."""
+    from logctl.admin.contexts.service_kinds import KINDS
+    from logctl.admin.contexts.services import LOGIN
+    from logctl.local.folder_logins import login_file
+
+    kinds = (kind for kind in KINDS.values() if f"{kind.prefix}url" not in context.properties)
+    files = {kind.prefix + LOGIN: login_file(folder, kind.name) for kind in kinds}
+    logins = {name: f"file:{file}" for name, file in files.items() if file.exists()}
+    return context._replace(properties={**logins, **context.properties})

@@ -6,7 +6,8 @@ The address comes from the first of these that names one; several URLs are separ
     > a service that runs on this machine for the same cluster (`local_services`)
 
 A login (password or client certificate) is sent only to the URLs of its own source. That of a context never goes to an
-address that the context does not name; that of a --command-config file without a URL, or of -X, goes to any.
+address that the context does not name; that of a --command-config file without a URL, or of -X, goes to any. Where
+none applies, a running service of `logctl up --service-logins` gets the login that its data folder stores.
 """
 
 from __future__ import annotations
@@ -181,9 +182,10 @@ def _local_urls(session: Session, kind: ServiceKind) -> tuple[str, ...]:
 
 
 def _client(kind: ServiceKind, settings: ServiceSettings, session: Session) -> JsonService:
+    from logctl.local.folder_logins import local_service_login
     from logctl.security.http_json import JsonService, basic_authorization
 
-    login = settings.properties.secret(LOGIN, session.ask)
+    login = settings.properties.secret(LOGIN, session.ask) or local_service_login(kind.name, settings.urls)
     tls = None
     if any(url.startswith("https:") for url in settings.urls):
         from logctl.security.tls import client_contexts

@@ -21,6 +21,8 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common import metrics_listener
 from logctl.common.errors import LogctlError
+from logctl.local.folder_logins import node_metrics_login
+from logctl.security.http_json import basic_authorization
 
 _COUNTER: Final = re.compile(rb'\nkafka_server_brokertopicmetrics_bytesout_total\{topic="([\w.-]+)"\} ([1-9]\d*)')
 _LOOPBACK: Final = re.compile(r"localhost|127\.[\d.]+|::1")
@@ -56,8 +58,8 @@ class ReadMeter:
                 try:
                     if not patience.expired:
                         sampled[broker] = sampled_bytes(view.cluster_id, broker)
-                        counters[broker] = _scrape(*self._addresses[broker])
-                except (OSError, HTTPException):
+                        counters[broker] = _scrape(*self._addresses[broker], view.cluster_id)
+                except (OSError, HTTPException, LogctlError):
                     del self._addresses[broker]
         return self.take(view, counters, sampled)
 
@@ -106,10 +108,11 @@ def metrics_address(listener: str, broker_host: str) -> tuple[str, int] | None:
     return (broker_host, port) if port else None
 
 
-def _scrape(host: str, port: int) -> Counters:
-    """Return the counters that are not 0. Raises OSError and HTTPException."""
+def _scrape(host: str, port: int, cluster_id: str | None = None) -> Counters:
+    """Return the counters that are not 0. Raises OSError, HTTPException and LogctlError."""
+    login = node_metrics_login(cluster_id, f"{host}:{port}")
     with closing(HTTPConnection(host, port, _PATIENCE_S)) as connection:
-        connection.request("GET", "/metrics")
+        connection.request("GET", "/metrics", headers=basic_authorization(login.reveal()) if login else {})
         text = connection.getresponse().read(_RESPONSE_BYTES_MAX)
     if b"kafka_server_replicamanager_leadercount" not in text or len(text) == _RESPONSE_BYTES_MAX:
         raise HTTPException("the response is not the whole metrics of a broker")

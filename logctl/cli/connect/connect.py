@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -44,6 +45,23 @@ _Config = Annotated[
     str | None,
     typer.Option(metavar="FILE", help="File of Connect worker settings; settings given with -c override the file."),
 ]
+_Logins = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--login",
+        metavar="USER=SOURCE",
+        help="Require basic authentication for the REST API, and admit this user; repeatable. The password's source is "
+        "env:NAME, file:PATH, keyring:SERVICE/USER or prompt:. Give all workers of a group the same logins.",
+    ),
+]
+_RegistryConfig = Annotated[
+    Path | None,
+    typer.Option(
+        metavar="FILE",
+        help="File with schema.registry.url and basic.auth.user.info. Converters without a login of their own use this "
+        "login at that URL. The file is read whenever a server asks for a login.",
+    ),
+]
 _Heap = Annotated[str, typer.Option(metavar="SIZE", help="Maximum JVM heap of the Connect worker, such as 512m or 2g.")]
 _LogLevel = Annotated[str, typer.Option(metavar="warn|info|debug", help="Log level of the worker and its connectors.")]
 _Version = Annotated[
@@ -67,6 +85,8 @@ def run_command(
     host: _Host = None,
     port: _Port = None,
     insecure: Insecure = False,
+    logins: _Logins = None,
+    registry_config: _RegistryConfig = None,
     settings: _Settings = None,
     config: _Config = None,
     plugins: PluginFolder = None,
@@ -89,23 +109,32 @@ def run_command(
     from logctl.admin.contexts.java_properties import java_properties
     from logctl.cli.local.terminal import TERMINAL
     from logctl.local.jvm.install import jars_of
+    from logctl.security.secret_sources import from_file
     from logctl.services.connect.model.masked_texts import embedded_secrets
     from logctl.services.connect.server.plugins import plugins_home
+    from logctl.services.connect.server.rest_logins import with_basic_auth, with_extension
     from logctl.services.connect.server.setting_sources import read_settings
     from logctl.services.connect.server.settings import check_bootstrap, check_listeners, with_listener
     from logctl.services.connect.server.worker import WorkerSetup, run_worker
+    from logctl.services.runtime.login_options import read_passwords
 
     _check_jvm_options(heap, log_level, kafka_version, kafka_home)
     given = with_listener(read_settings(config, settings or (), call.ask, warn, embedded_secrets), host, port)
+    if passwords := read_passwords(logins or [], call.ask):
+        given = with_basic_auth(given, os.environ.get("KAFKA_OPTS", ""))
+    if registry_config is not None:
+        from_file(str(registry_config), "--registry-config")
     check_listeners(given, insecure=insecure)
     bootstrap = ",".join(map(str, call.connection_settings.addresses))
     check_bootstrap(given, bootstrap)
     security, home = java_properties(call.target, call.connection_settings, call.ask), plugins_home(plugins)
     jars = jars_of(kafka_version or KAFKA_VERSION, kafka_home, TERMINAL)
+    jars = with_extension(jars, kafka_version or KAFKA_VERSION) if passwords else jars
     secrets = {secret for value in given.values() for secret in embedded_secrets(value)}
     setup = WorkerSetup(
         given, call.connection_settings.servers_for_java(), security, jars, home, heap, log_level, secrets
     )
+    setup = setup._replace(passwords=passwords, registry_config=registry_config)
     return lambda service: run_worker(service, setup)
 
 

@@ -18,11 +18,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.command_nesting import run_command_of
+from logctl.cli.local import service_logins
 from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
 from logctl.local import lifecycle, local_nodes
+from logctl.local.folder_logins import has_logins, publish_registry
 from logctl.local.metrics_ports import stored_metrics_address
 from logctl.local.secured_folder import admin_properties, is_secured
 from logctl.local.start_flags import SERVICES_FILE, StartFlags
@@ -42,26 +44,37 @@ Wanted = dict[str, int | None]
 """Kind of service -> its port, if one was given."""
 
 
-def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secure: bool) -> None:
-    """Start the nodes, and then the services. `given`: the value of --with."""
+def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secure: bool, logins: bool = False) -> None:
+    """Start the nodes, and then the services. `given`: the value of --with. `logins`: --service-logins."""
     from logctl.admin.nodes.local_start import bring_folder_up
 
     wanted = parse_services(_remembered(folder) if given is None else given)
+    is_first_login = logins and not has_logins(folder)
+    if logins := logins or has_logins(folder):
+        service_logins.check_logins(folder, wanted, secure=secure)
+        flags = service_logins.with_logins(folder, flags)
     if given is not None:
         _forget_ended(folder, DEFAULT_PORTS.keys() - wanted.keys())
     if not wanted:
         if given is not None and folder.is_dir():
             (folder / SERVICES_FILE).unlink(missing_ok=True)
         bring_folder_up(folder, flags, TERMINAL, carry_out_change, secure=secure)
+        if logins:
+            service_logins.announce_logins(folder)
         return
     if given is None:
         note(f"services kept from the last start: {_text(wanted)}; give `--with none` to start only the nodes")
-    _prepare(wanted)
+    _prepare(wanted, logins=logins)
 
     def start_all(timeout_s: float) -> None:
         detached = flags._replace(detach=True, timeout_s=timeout_s)
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
-        _start_services(folder, wanted, timeout_s, free_ports=flags.port == 0)
+        # Written first: if a service fails to start, the next `logctl up` must try all services again.
+        atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
+        ports = _stop_open_services(folder, wanted, every=is_first_login) if logins else {}
+        _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
+        if logins:
+            service_logins.announce_logins(folder)
 
     if flags.detach:
         start_all(flags.timeout_s)
@@ -113,7 +126,7 @@ def _remembered(folder: Path) -> str:
         return "none"
 
 
-def _prepare(wanted: Wanted) -> None:
+def _prepare(wanted: Wanted, *, logins: bool) -> None:
     """Missing packages and programs are reported before a node starts, and downloads have no time limit."""
     if "registry" in wanted:
         from logctl.services.registry.model.packages import require_registry_packages
@@ -122,8 +135,11 @@ def _prepare(wanted: Wanted) -> None:
     if "connect" in wanted:
         from logctl.local.jvm.install import jars_of
         from logctl.services.connect.server import KAFKA_VERSION
+        from logctl.services.connect.server.rest_logins import with_extension
 
-        jars_of(KAFKA_VERSION, None, TERMINAL)
+        jars = jars_of(KAFKA_VERSION, None, TERMINAL)
+        if logins:
+            with_extension(jars, KAFKA_VERSION)
     if "sql" in wanted:
         from logctl.services.sql.model.packages import require_sql_packages
 
@@ -134,22 +150,38 @@ def _prepare(wanted: Wanted) -> None:
         install_flink(TERMINAL)
 
 
+def _stop_open_services(folder: Path, wanted: Wanted, *, every: bool) -> Wanted:
+    """Stop the wanted services that run without logins, or `every` wanted service. Returns the ports that they had,
+    where --with gives none."""
+    from urllib.parse import urlsplit
+
+    from logctl.cli.service.background import stop_services
+
+    running = [service for service in _services_of(folder) if service.is_running and service.kind in wanted]
+    chosen = [service for service in running if every or service_logins.is_open(service)]
+    if chosen:
+        note(f"restarting these services with logins: {', '.join(service.name for service in chosen)}")
+        stop_services(chosen, _STOP_S)
+    return {service.kind: wanted[service.kind] or urlsplit(service.url).port for service in chosen}
+
+
 def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:
     from logctl.cli.service.background import start_in_background
 
-    # Written first: if a service fails to start, the next `logctl up` must try all services again.
-    atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
     for kind, port in wanted.items():
         metrics = _metrics_options(folder, kind)
         cluster = _cluster_options(folder, kind, wait_s, is_running=kind in running)
         if kind in running:
             _report_running(running[kind], port, wants_metrics=bool(metrics))
+            _announce_access(folder, running[kind], is_new=False)
             continue
         if port is None:
             port = 0 if free_ports or not _is_free(DEFAULT_PORTS[kind]) else DEFAULT_PORTS[kind]
         _forget_ended(folder, [kind])
         options = ["--state-dir", str(folder.resolve() / "sql")] if kind == "sql" else ["--port", str(port)]
+        if has_logins(folder):
+            options += service_logins.login_options(folder, kind, has_metrics=bool(metrics))
         try:
             service = start_in_background([kind, "run", *options, *metrics, *cluster], wait_s, data=folder.resolve())
         except LogctlError as error:
@@ -165,13 +197,26 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
                 )
             _record_failed_start(folder, kind, error)
             raise
-        if is_secured(folder) and kind == "metrics":
-            warn(f"the {service.name} service needs no login: any local user can read the names of topics and groups")
-        elif is_secured(folder) and service.url:
-            warn(
-                f"the {service.name} service acts as the user admin, and needs no login from users of this machine: "
-                "any local user can reach the cluster through the service"
-            )
+        _announce_access(folder, service, is_new=True)
+
+
+def _announce_access(folder: Path, service: LocalService, *, is_new: bool) -> None:
+    """Write the registry's client properties, or warn that a new service of a secured folder requires no login."""
+    if has_logins(folder):
+        if service.kind == "registry" and service.url:
+            publish_registry(folder, service.url)
+        return
+    if not (is_new and is_secured(folder) and service.url):
+        return
+    if service.kind == "metrics":
+        risk = "needs no login: any local user can read the names of topics and groups"
+    else:
+        risk = (
+            "acts as the user admin, and needs no login from users of this machine: "
+            "any local user can reach the cluster through the service"
+        )
+    remedy = "`logctl up --service-logins` " + ("refuses Flink" if service.kind == "flink" else "adds a login")
+    warn(f"the {service.name} service {risk}; {remedy}")
 
 
 def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool) -> list[str]:

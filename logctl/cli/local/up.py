@@ -100,6 +100,15 @@ Secure = Annotated[
         "--secure", help="Set up a new data folder with TLS, passwords and ACLs, and add a context for the cluster."
     ),
 ]
+ServiceLogins = Annotated[
+    bool,
+    typer.Option(
+        "--service-logins",
+        help="With --secure, or for a secured data folder: the registry, Connect and all metrics endpoints require "
+        "generated logins, which the context stores. Services that run are restarted. Flink has no login, and is "
+        "refused. The data folder remembers this option.",
+    ),
+]
 Insecure = Annotated[
     bool, typer.Option("--insecure", help="Do not ask before opening an unauthenticated listener to other machines.")
 ]
@@ -168,6 +177,7 @@ def up(
     kafka_home: KafkaHome = None,
     heap: Heap = None,
     secure: Secure = False,
+    service_logins: ServiceLogins = False,
     insecure: Insecure = False,
     with_services: With = None,
     tier: Tier = None,
@@ -186,6 +196,7 @@ def up(
       logctl up --nodes 3 --detach -c num.partitions=6
       logctl up --nodes 3 --detach --secure
       logctl up --detach --with registry,connect
+      logctl up --detach --secure --service-logins --with registry,connect
       logctl up --detach --metrics-port 9404
       logctl up --detach --tier 's3://archive/kafka?region=eu-west-1'
       logctl up --engine apache --nodes 3 --detach
@@ -201,11 +212,11 @@ def up(
         _confirm_open_listeners(folder, settings)
     flags = with_metrics(folder, with_store(flags, tier), metrics_port, TERMINAL)
     if folder is None:
-        _check_ephemeral(flags, data, secure=secure, with_services=with_services)
+        _check_ephemeral(flags, data, secure=secure or service_logins, with_services=with_services)
         prepare_store(None, flags, TERMINAL)
         run_ephemeral(flags, until_eof)
     else:
-        up_with_services(folder.absolute(), flags, with_services, secure=secure)
+        up_with_services(folder.absolute(), flags, with_services, secure=secure, logins=service_logins)
 
 
 def _check_switches(engine: str | None, *, until_eof: bool, detach: bool, ephemeral: bool, secure: bool) -> None:
@@ -222,7 +233,10 @@ def _check_ephemeral(flags: StartFlags, data: Path | None, *, secure: bool, with
             "with --ephemeral, leave out --engine and the options for Apache Kafka, such as --kafka-version",
         )
     if flags.unset or secure:
-        raise UsageError("--unset and --secure need a permanent data folder and cannot be combined with --ephemeral")
+        raise UsageError(
+            "--service-logins, --unset and --secure need a permanent data folder and cannot be combined with "
+            "--ephemeral"
+        )
     if with_services not in (None, "none"):
         raise UsageError("--with needs a permanent data folder and cannot be combined with --ephemeral")
     if data is not None:

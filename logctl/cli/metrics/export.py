@@ -25,7 +25,7 @@ _Host = Annotated[
 ]
 _Insecure = Annotated[
     bool,
-    typer.Option("--insecure", help="Allow listening on a non-loopback address; the exporter has no TLS and no login."),
+    typer.Option("--insecure", help="Allow listening on a non-loopback address; the exporter has no TLS."),
 ]
 _ReadTimeout = Annotated[
     str,

@@ -63,9 +63,11 @@ class ExporterService:
 
     def _endpoint(self, host: str, port: int) -> MetricsEndpoint:
         hint = "check --host, or choose another port with --port"
+        password = self._service.metrics_password
         return MetricsEndpoint(
-            host, port, collect=self._collect, collect_within=self._collect, health=str, ready=self._unready, hint=hint
-        )
+            host, port, collect=self._collect, collect_within=self._collect, health=str, ready=self._unready, hint=hint,
+            password=password.reveal() if password else None,
+        )  # fmt: skip
 
     def _probe(self, cluster: Cluster, *, is_first: bool = False) -> None:
         try:

@@ -103,7 +103,7 @@ def setup_command(
     interval_s = read_manifest(folder).interval_s or _DEFAULT_INTERVAL_S if interval is None else _interval_s(interval)
     given = given_targets({"node": nodes or (), "exporter": exporters or (), "service": services or ()})
     monitored, warnings = monitored_cluster(cluster, data, given)
-    texts = monitoring_files(monitored, interval_s, strimzi_labels=strimzi_labels)
+    texts = monitoring_files(folder, monitored, interval_s, strimzi_labels=strimzi_labels)
     for line in write_files(folder, texts, interval_s, overwrite=overwrite):
         note(line)
     targets = ", ".join(f"{target.role} {target.address}" for target in monitored.targets)
@@ -112,7 +112,7 @@ def setup_command(
         warn(warning)
     note(
         f"import {folder}/grafana-dashboard.json into Grafana; send a running Prometheus SIGHUP to load new alert "
-        f"rules, or start Prometheus with {folder}/prometheus.yml"
+        f"rules and logins, or start Prometheus with {folder}/prometheus.yml"
     )
     flags = (f"--config.file={folder / 'prometheus.yml'}", f"--storage.tsdb.path={folder / 'data'}")
     write(f"{shlex.join(('prometheus', *flags))} --web.listen-address=127.0.0.1:9090\n")

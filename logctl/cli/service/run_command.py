@@ -28,6 +28,7 @@ from logctl.common.errors import Declined, LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+    from logctl.security.secrets import Secret
     from logctl.services.runtime.process import ServiceMain, ServiceSetup
 
 Host = Annotated[
@@ -78,7 +79,15 @@ _MetricsHost = Annotated[
     typer.Option(
         "--metrics-host",
         metavar="ADDRESS",
-        help="Listen address of the metrics endpoint (--metrics-port), which has no TLS or login. Default: 127.0.0.1.",
+        help="Listen address of the metrics endpoint (--metrics-port), which has no TLS. Default: 127.0.0.1.",
+    ),
+]
+_MetricsPassword = Annotated[
+    str | None,
+    typer.Option(
+        "--metrics-password-file",
+        metavar="FILE",
+        help="Require basic authentication for /metrics: the user metrics, with the password in this file.",
     ),
 ]
 _METRICS_FLAGS: Final[Flags] = {"metrics_port": (_MetricsPort, None), "metrics_host": (_MetricsHost, None)}
@@ -88,6 +97,7 @@ _FLAGS: Final[Flags] = {
     "systemd_unit": (_Unit, False),
     "log_format": (_LogFormat, "text"),
     **_METRICS_FLAGS,
+    "metrics_password_file": (_MetricsPassword, None),
     **CONNECTION_FLAGS,
     "timeout": (_Timeout, "60s"),
     "announce": (Annotated[int | None, typer.Option("--announce", hidden=True)], None),
@@ -190,6 +200,17 @@ def _check(common: dict[str, Any]) -> None:
     if common["name"] is not None:
         service_folder(common["name"])
     _metrics_address(common)
+    _metrics_password(common)
+
+
+def _metrics_password(common: dict[str, Any]) -> Secret | None:
+    from logctl.security.secret_sources import password_in
+
+    if (path := common["metrics_password_file"]) is None:
+        return None
+    if "metrics_port" in common and common["metrics_port"] is None:
+        raise UsageError("--metrics-password-file requires --metrics-port", "add --metrics-port PORT")
+    return password_in(path, "--metrics-password-file")
 
 
 def _metrics_address(common: dict[str, Any]) -> tuple[str, int] | None:
@@ -234,7 +255,7 @@ def _setup(kind: str, common: dict[str, Any], call: ServiceCall) -> ServiceSetup
     setup = ServiceSetup(
         kind, call.connection_settings.client, _bootstrap(call), common["name"], log_format=common["log_format"]
     )
-    setup = setup._replace(metrics_address=_metrics_address(common))
+    setup = setup._replace(metrics_address=_metrics_address(common), metrics_password=_metrics_password(common))
     return setup._replace(context=context.name, expected_cluster_id=context.cluster_id) if context else setup
 
 

@@ -7,8 +7,10 @@ so silent clients block no scrape. Scrapes that arrive during a collection recei
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import errno
+import hmac
 import logging
 import math
 import selectors
@@ -22,12 +24,14 @@ from typing import Final
 
 from logctl.common.errors import LogctlError, MetricsPortUnavailable, UsageError
 from logctl.common.metrics.exposition import CONTENT_TYPE, Family, render_pieces
+from logctl.common.metrics_listener import METRICS_USER
 
 MOST_CONNECTIONS: Final = 32
 MOST_REQUEST_BYTES: Final = 16 * 1024
 CLIENT_TIMEOUT_S: Final = 10.0
 _PAUSE_S: Final = 0.0002
 _TEXT: Final = "text/plain; charset=utf-8"
+_CHALLENGE: Final = 'WWW-Authenticate: Basic realm="metrics", charset="UTF-8"\r\n'
 
 _log = logging.getLogger(__name__)
 
@@ -38,7 +42,8 @@ class MetricsEndpoint:
     The callables run on threads of the endpoint. `collect` may raise LogctlError, which gives status 503 with its
     message. `health` and `ready` return an empty text when all is well, or else the sentence for status 503.
     `collect_within` replaces `collect` for a scrape that states its timeout, and gets that timeout in seconds.
-    A port that cannot be used raises MetricsPortUnavailable with `hint`.
+    A port that cannot be used raises MetricsPortUnavailable with `hint`. With a `password`, `/metrics` requires basic
+    authentication; `/health` and `/ready` give their status to anyone, and their sentence only after a login.
     """
 
     def __init__(
@@ -50,8 +55,10 @@ class MetricsEndpoint:
         health: Callable[[], str],
         ready: Callable[[], str],
         collect_within: Callable[[float], Iterable[Family]] | None = None,
+        password: str | None = None,
         hint: str = "stop the program that uses the metrics port, or choose another port with --metrics-port",
     ) -> None:
+        self._login = None if password is None else base64.b64encode(f"{METRICS_USER}:{password}".encode())
         self._collect = collect
         self._collect_within = collect_within
         self._checks = {"/health": health, "/ready": ready}
@@ -143,8 +150,22 @@ class MetricsEndpoint:
         if words[0] not in ("GET", "HEAD"):
             return _sentence(405, "the metrics endpoint serves only GET and HEAD requests", "Allow: GET, HEAD\r\n")
         path = words[1].partition("?")[0]
-        response = self._get(path, _scrape_timeout_s(headers), gzip=any(map(_accepts_gzip, headers)))
+        if self._admits(headers):
+            response = self._get(path, _scrape_timeout_s(headers), gzip=any(map(_accepts_gzip, headers)))
+        elif path not in self._checks:
+            response = _sentence(401, "the metrics endpoint requires a login", _CHALLENGE)
+        elif not (response := self._get(path, None, gzip=False)).startswith(b"HTTP/1.1 200"):
+            response = _sentence(503, "not ok; the cause is shown after a login")
         return response if words[0] == "GET" else response[: response.index(b"\r\n\r\n") + 4]
+
+    def _admits(self, headers: Iterable[str]) -> bool:
+        if self._login is None:
+            return True
+        for name, _, value in (header.partition(":") for header in headers):
+            scheme, _, login = value.strip().partition(" ")
+            if (name.lower(), scheme.lower()) == ("authorization", "basic"):
+                return hmac.compare_digest(login.strip().encode("latin-1"), self._login)
+        return False
 
     def _get(self, path: str, timeout_s: float | None, *, gzip: bool) -> bytes:
         try:

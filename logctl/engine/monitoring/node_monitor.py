@@ -23,7 +23,7 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed,
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Buckets, Family
 from logctl.common.metrics.process import process_families
-from logctl.common.metrics_listener import PORT_FILE, SETTING, last_port, parse_address
+from logctl.common.metrics_listener import PASSWORD_SETTING, PORT_FILE, SETTING, last_port, parse_address
 from logctl.common.ports import port_owner
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.partitions.traffic import TrafficByTopic
@@ -31,6 +31,7 @@ from logctl.engine.monitoring import broker_metrics, partition_metrics, server_m
 from logctl.engine.monitoring.quorum_metrics import QuorumMetrics
 from logctl.engine.monitoring.request_times import RequestTimes
 from logctl.engine.monitoring.window import SAMPLE_S, RecentGrowth
+from logctl.security.secret_sources import password_in
 
 if TYPE_CHECKING:
     from logctl.engine.components import NodeComponents
@@ -56,6 +57,7 @@ class NodeMonitor:
         self._loop = loop
         self._log_dir = Path(log_dir)
         self._host, self._wanted_port = parse_address(settings.text(SETTING))
+        self._password = password_in(path, PASSWORD_SETTING) if (path := settings.text(PASSWORD_SETTING)) else None
         self._endpoint = self._listen()
         self._endpoint.start()
         self.address = self._endpoint.address
@@ -74,8 +76,9 @@ class NodeMonitor:
     def _endpoint_at(self, port: int) -> MetricsEndpoint:
         hint = f"free the metrics port, or choose another with `logctl up --metrics-port` or the setting {SETTING}"
         return MetricsEndpoint(
-            self._host, port, collect=self._collect, health=self._health, ready=self._ready, hint=hint
-        )
+            self._host, port, collect=self._collect, health=self._health, ready=self._ready, hint=hint,
+            password=self._password.reveal() if self._password else None,
+        )  # fmt: skip
 
     def attach(self, parts: NodeComponents, server: Server, peers: Peers) -> None:
         """Begin to count; before the server and the components start."""

@@ -37,7 +37,7 @@ class JvmMetrics(ServiceMetrics):
     def fetch_families(self, deadline: Deadline) -> Iterable[Family]:
         if (url := self._jvm.status_url) is None or not self._jvm.is_running:
             return ()
-        with closing(JsonService(self.api_name, [url])) as api:
+        with closing(JsonService(self.api_name, [url], self._jvm.status_headers)) as api:
             response = api.call("GET", self.status_path, deadline)
         if not response.ok:
             raise OperationFailed(f"{self.api_name} answers GET {self.status_path} with HTTP status {response.status}")

@@ -30,11 +30,12 @@ def jvm_flags(log4j_properties: Path, own: Sequence[str]) -> list[str]:
 
 class JvmSupervisor:
     """`name`: of the JVM, for messages. Any thread may read `restarts`, `is_running` and `status_url`, which is that of
-    a REST API that the service's metrics may ask while the JVM serves."""
+    a REST API that the service's metrics may ask, with `status_headers`, while the JVM serves."""
 
     def __init__(self, service: Service, name: str, stop_timeout_s: float) -> None:
         self.restarts = 0
         self.status_url: str | None = None
+        self.status_headers: dict[str, str] = {}
         self._service, self._name, self._stop_timeout_s = service, name, stop_timeout_s
         self._capitalised = name[0].upper() + name[1:]
         self._process: subprocess.Popen[bytes] | None = None

@@ -53,8 +53,9 @@ class ServiceMetrics:
 def serving_metrics(service: Service, host: str, port: int) -> Iterator[str]:
     """Yields the URL of `/metrics`. Raises UsageError for an address that cannot be used."""
     monitor = _ServiceMonitor(service)
+    password = service.metrics_password.reveal() if service.metrics_password else None
     endpoint = MetricsEndpoint(
-        host, port, collect=monitor.collect, health=monitor.fault, ready=monitor.obstacle, hint=_HINT
+        host, port, collect=monitor.collect, health=monitor.fault, ready=monitor.obstacle, password=password, hint=_HINT
     )
     lifetime = Deadline(float("inf"))
     checking = threading.Thread(target=monitor.check_cluster, args=(lifetime,), name="cluster check", daemon=True)

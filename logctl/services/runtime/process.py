@@ -31,6 +31,7 @@ from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlEr
 from logctl.common.process_log import ProcessLog
 from logctl.local import services
 from logctl.local.services import LocalService
+from logctl.security.secrets import Secret
 from logctl.services.runtime.log_file import ServiceLogFile
 
 if TYPE_CHECKING:
@@ -43,7 +44,7 @@ _REMIND_S: Final = 60.0
 
 class ServiceSetup(NamedTuple):
     """`name`: None for the first free name. `announcer`: of a service that was started with --detach.
-    `metrics_address`: host and port for `/metrics`, `/health` and `/ready`."""
+    `metrics_address`: host and port for `/metrics`, `/health` and `/ready`. `metrics_password`: for `/metrics`."""
 
     kind: str
     new_client: Callable[[], Client]
@@ -55,6 +56,7 @@ class ServiceSetup(NamedTuple):
     log_format: str = "text"
     announcer: Announcer | None = None
     metrics_address: tuple[str, int] | None = None
+    metrics_password: Secret | None = None
 
 
 class Problem(NamedTuple):
@@ -76,6 +78,7 @@ class Service:
         self.stopping = threading.Event()
         self.was_ready = False
         self.has_metrics = setup.metrics_address is not None
+        self.metrics_password = setup.metrics_password
         self.metrics: ServiceMetrics | None = None
         self._setup = setup
         self._log = log

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.files.properties import escaped
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import looks_secret
 from logctl.services.connect.server.plugins import InstalledPlugin
@@ -18,7 +19,7 @@ _CLIENT_PREFIXES: Final = ("", "producer.", "consumer.", "admin.")
 """The worker's own clients, and those that it makes for connectors."""
 _TOPICS: Final = {"config": "configs", "offset": "offsets", "status": "status"}
 _JSON_CONVERTER: Final = "org.apache.kafka.connect.json.JsonConverter"
-_BASIC_AUTH: Final = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"
+BASIC_AUTH: Final = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"
 _LISTENER: Final = re.compile(r"(https?)://(?:\[([0-9a-f:.%\w]+)\]|([^\s:/@\[\]]*)):([0-9]{1,5})", re.IGNORECASE)
 
 
@@ -64,7 +65,7 @@ def with_listener(settings: Mapping[str, str], host: str | None, port: int | Non
 
 
 def requires_passwords(settings: Mapping[str, str]) -> bool:
-    return _BASIC_AUTH in map(str.strip, settings.get("rest.extension.classes", "").split(","))
+    return BASIC_AUTH in map(str.strip, settings.get("rest.extension.classes", "").split(","))
 
 
 def check_listeners(settings: Mapping[str, str], *, insecure: bool) -> None:
@@ -124,3 +125,7 @@ def _not_replaced(security: Mapping[str, str], settings: Mapping[str, str], clie
     """Java refuses a store that is both a file and a text, so the operator's file replaces the whole store."""
     stores = tuple(store for store in ("ssl.keystore.", "ssl.truststore.") if f"{client}{store}location" in settings)
     return {name: value for name, value in security.items() if not name.startswith(stores)}
+
+
+def escaped_name(name: str) -> str:
+    return re.sub(r"[ \t=:#!]", r"\\\g<0>", escaped(name))

@@ -17,9 +17,12 @@ from logctl.common.files.properties import escaped
 from logctl.local.jvm.jdk import java_command
 from logctl.local.jvm.reasons import failure_line
 from logctl.local.local_nodes import write_private
-from logctl.security.secrets import HIDDEN
+from logctl.security.http_json import basic_authorization
+from logctl.security.secrets import HIDDEN, Secret
 from logctl.services.connect.server.plugins import installed_plugins
+from logctl.services.connect.server.rest_logins import PASSWORDS_FILE, write_logins
 from logctl.services.connect.server.settings import (
+    escaped_name,
     is_secret_setting,
     listeners_in,
     requires_passwords,
@@ -34,6 +37,7 @@ from logctl.services.runtime.process import Service
 PLUGINS_FILE: Final = "plugins.txt"
 """In the service's folder: the folder of the worker's plugins."""
 _MAIN_CLASS: Final = "org.apache.kafka.connect.cli.ConnectDistributed"
+_REGISTRY_LOGIN_SOURCE: Final = Path(__file__).with_name("RegistryLogin.java")
 _LISTENING: Final = re.compile(r"^INFO REST server listening at \S+:(\d+)/?,")
 _READY_LINES: Final = ("REST resources initialized", "Finished starting connectors and tasks")
 _READ_REQUEST: Final = re.compile(r'^INFO \S+ - \S+ \[[^]]*\] "GET ')
@@ -63,7 +67,8 @@ appender.out.layout.pattern = %p %X{{connector.context}}%m (%c{{1}})%n
 
 class WorkerSetup(NamedTuple):
     """`settings`: the operator's, with `listeners`. `security`: client properties for the cluster.
-    `embedded_secrets`: the passwords inside the values of settings, such as URLs."""
+    `embedded_secrets`: the passwords inside the values of settings, such as URLs. `passwords`: by user, for the REST
+    API. `registry_config`: the client properties of the registry that converters log in to."""
 
     settings: Mapping[str, str]
     bootstrap: str
@@ -73,6 +78,8 @@ class WorkerSetup(NamedTuple):
     heap: str
     log_level: str
     embedded_secrets: Collection[str] = ()
+    passwords: Mapping[str, Secret] = {}
+    registry_config: Path | None = None
 
 
 def run_worker(service: Service, setup: WorkerSetup) -> None:
@@ -82,6 +89,8 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
     write_private(service.folder / PLUGINS_FILE, str(setup.plugins))
     service.identify(*worker_identity(setup.settings))
     supervisor = JvmSupervisor(service, "the Connect worker's JVM", _STOP_S)
+    if user := next(iter(setup.passwords), None):
+        supervisor.status_headers = basic_authorization(f"{user}:{setup.passwords[user].reveal()}")
     if service.has_metrics:
         from logctl.services.connect.server.metrics import ConnectMetrics
 
@@ -129,7 +138,7 @@ class _WorkerJvm:
     def run(self) -> str:
         """Returns the cause of the JVM's end."""
         file = self._service.folder / "worker.properties"
-        lines = (f"{_escaped_name(name)}={escaped(value)}\n" for name, value in self._properties.items())
+        lines = (f"{escaped_name(name)}={escaped(value)}\n" for name, value in self._properties.items())
         write_private(file, "".join(lines))
         try:
             code, output = self._supervisor.run(
@@ -137,6 +146,7 @@ class _WorkerJvm:
             )
         finally:
             file.unlink(missing_ok=True)
+            file.with_name(PASSWORDS_FILE).unlink(missing_ok=True)
         if fatal := _FATAL.search(output):
             failure = failure_line(output[fatal.start() :])
         else:
@@ -148,7 +158,10 @@ class _WorkerJvm:
         write_private(logging, _LOG4J.format(level=self._setup.log_level.upper()))
         endpoint = self._setup.security.get("sasl.oauthbearer.token.endpoint.url")
         flags = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={endpoint}"] if endpoint else []
-        return java_command(self._setup.heap, self._setup.jars, jvm_flags(logging, flags))
+        flags += [write_logins(self._service.folder, self._setup.passwords)] if self._setup.passwords else []
+        command = java_command(self._setup.heap, self._setup.jars, jvm_flags(logging, flags))
+        registry = self._setup.registry_config
+        return command if registry is None else [*command, str(_REGISTRY_LOGIN_SOURCE), str(registry)]
 
     def _watch(self, process: subprocess.Popen[bytes]) -> None:
         while self._awaited and self._supervisor.keeps_running() and not self._has_failed:
@@ -175,9 +188,9 @@ class _WorkerJvm:
                 checked_s = time.monotonic()
 
     def _open_url(self) -> str | None:
-        """Of a listener that needs neither a certificate nor a password; the supervisor has neither."""
+        """Of a listener that needs neither a certificate nor a password that the supervisor lacks."""
         urls = [local_url(host, port) for scheme, host, port in self.listeners if scheme == "http" and port]
-        return urls[0] if urls and not requires_passwords(self._setup.settings) else None
+        return urls[0] if urls and (self._setup.passwords or not requires_passwords(self._setup.settings)) else None
 
     def _check_topics(self, watch: TopicWatch) -> None:
         """While the cluster does not answer, the last result holds."""
@@ -199,7 +212,3 @@ class _WorkerJvm:
         for secret in self._secrets:
             text = text.replace(secret, HIDDEN)
         return text
-
-
-def _escaped_name(name: str) -> str:
-    return re.sub(r"[ \t=:#!]", r"\\\g<0>", escaped(name))

@@ -14,6 +14,7 @@ import json
 import os
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from hashlib import sha256
 from itertools import count
 from pathlib import Path
@@ -36,11 +37,18 @@ class SetupManifest(NamedTuple):
     digests: Mapping[str, str] = {}
 
 
-def monitoring_files(cluster: prometheus.MonitoredCluster, interval_s: int, *, strimzi_labels: bool) -> dict[str, str]:
-    """The text of each file, by its relative path."""
+def monitoring_files(
+    folder: Path, cluster: prometheus.MonitoredCluster, interval_s: int, *, strimzi_labels: bool
+) -> dict[str, str]:
+    """The text of each file, by its relative path. The logins of the folder's other clusters are kept."""
     targets = prometheus.targets_text(cluster, strimzi_labels=strimzi_labels)
+    password_files = prometheus.password_files_in(targets)
+    for path in (folder / prometheus.TARGETS_FOLDER).glob("*.yml"):
+        if path.stem != cluster.name:
+            with suppress(OSError, UnicodeError):
+                password_files |= prometheus.password_files_in(path.read_text(encoding="utf-8"))
     return {
-        "prometheus.yml": prometheus.configuration_text(interval_s),
+        "prometheus.yml": prometheus.configuration_text(interval_s, password_files),
         prometheus.RULES_FILE: rules_text(interval_s),
         "grafana-dashboard.json": dashboard_text(),
         f"{prometheus.TARGETS_FOLDER}/{cluster.name}.yml": targets,

@@ -7,27 +7,32 @@ Kafka clusters in the same Prometheus, which have the same names, are left alone
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final, Literal, NamedTuple
 
 import yaml
 
 from logctl.admin.plugins import load, plugins
+from logctl.common.metrics_listener import METRICS_USER
 
 RULES_FILE: Final = "alerts.yml"
 TARGETS_FOLDER: Final = "targets"
 ROLE_LABEL: Final = "logctl_role"
+_PASSWORD_LABEL: Final = "__logctl_password_file"
+"""Selects the job that has a target's login. Prometheus drops labels with this prefix before it scrapes."""
 
 TargetRole = Literal["node", "exporter", "service"]
 _SELECTION: Final = re.compile(r"@(node|exporter|service|any)\b")
 
 
 class ScrapeTarget(NamedTuple):
-    """`address`: HOST:PORT of the metrics endpoint. `name`: a local node's id or a local service's name."""
+    """`address`: HOST:PORT of the metrics endpoint. `name`: a local node's id or a local service's name.
+    `password_file`: of an endpoint that requires a login."""
 
     role: TargetRole
     address: str
     name: str = ""
+    password_file: str = ""
 
 
 class MonitoredCluster(NamedTuple):
@@ -49,15 +54,37 @@ def with_selection(query: str, *matchers: str) -> str:
     return _SELECTION.sub(selection, query)
 
 
-def configuration_text(interval_s: int) -> str:
-    scrape = {"job_name": "logctl", "file_sd_configs": [{"files": [f"{TARGETS_FOLDER}/*.yml"]}]}
+def configuration_text(interval_s: int, password_files: Collection[str] = ()) -> str:
+    """A login belongs to a job, so each password file has a job that keeps only the targets with that file."""
+    jobs = [_job("logctl")]
+    if password_files:
+        jobs[0]["relabel_configs"] = [{"source_labels": [_PASSWORD_LABEL], "regex": "", "action": "keep"}]
+    for number, file in enumerate(sorted(password_files), 1):
+        keep = {"source_labels": [_PASSWORD_LABEL], "regex": re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", file)}
+        relabel = [keep | {"action": "keep"}, {"target_label": "job", "replacement": "logctl"}]
+        login = {"username": METRICS_USER, "password_file": file}
+        jobs.append(_job(f"logctl-login-{number}") | {"basic_auth": login, "relabel_configs": relabel})
     return yaml_text(
         {
             "global": {"scrape_interval": f"{interval_s}s", "evaluation_interval": f"{interval_s}s"},
             "rule_files": [RULES_FILE],
-            "scrape_configs": [scrape],
+            "scrape_configs": jobs,
         }
     )
+
+
+def _job(name: str) -> dict[str, Any]:
+    return {"job_name": name, "file_sd_configs": [{"files": [f"{TARGETS_FOLDER}/*.yml"]}]}
+
+
+def password_files_in(targets: str) -> set[str]:
+    """Return the password files that the text of a targets file names; none for a text that is no such file."""
+    try:
+        return {
+            str(file) for group in yaml.safe_load(targets) if (file := group.get("labels", {}).get(_PASSWORD_LABEL))
+        }
+    except (yaml.YAMLError, TypeError, AttributeError):
+        return set()
 
 
 def targets_text(cluster: MonitoredCluster, *, strimzi_labels: bool) -> str:
@@ -66,6 +93,7 @@ def targets_text(cluster: MonitoredCluster, *, strimzi_labels: bool) -> str:
         labels = {"cluster": cluster.name, ROLE_LABEL: target.role, "bootstrap": cluster.bootstrap}
         labels["cli_context"] = cluster.context if cluster.context != cluster.name else ""
         labels["node" if target.role == "node" else "local_service"] = target.name
+        labels[_PASSWORD_LABEL] = target.password_file
         labels |= _strimzi_labels(cluster.name, target) if strimzi_labels else {}
         groups.append({"targets": [target.address], "labels": {name: text for name, text in labels.items() if text}})
     return yaml_text(groups)

@@ -14,7 +14,7 @@ from logctl.client.connections import parse_addresses
 from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
 from logctl.common.node_description import LocalNode
-from logctl.local import known_folders, local_nodes, start_options
+from logctl.local import folder_logins, known_folders, local_nodes, start_options
 from logctl.local.local_cluster import load_layout
 from logctl.local.secured_folder import admin_properties, is_secured
 from logctl.local.services import LocalService, all_services
@@ -125,7 +125,8 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
         hint = "name a data folder with --data, or give endpoints with --node, --exporter or --service"
         raise UsageError(f"there are no local nodes in {folder}", hint)
     targets, warnings = [], []
-    layout = load_layout(folder)
+    layout, stored = load_layout(folder), start_options.load(folder)
+    of_services = str(folder_logins.password_file(folder, "metrics")) if folder_logins.has_logins(folder) else ""
     for node in nodes:
         name = f"node {node.node_id}"
         if layout and not node.is_running and all(member.node_id != node.node_id for member in layout.members):
@@ -133,7 +134,8 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
         if node.engine == "apache":
             warnings.append(f"Prometheus will not scrape {name}: Apache Kafka has no metrics endpoint")
         elif address := _endpoint_of(node, folder):
-            targets.append(ScrapeTarget("node", _address(address, name), str(node.node_id)))
+            password_file = stored.of(node.node_id).get(metrics_listener.PASSWORD_SETTING, "")
+            targets.append(ScrapeTarget("node", _address(address, name), str(node.node_id), password_file))
         else:
             warnings.append(f"Prometheus will not scrape {name}: start the nodes with `logctl up --metrics-port 9404`")
     for service in all_services():
@@ -141,7 +143,10 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
             continue
         role: TargetRole = "exporter" if service.kind == "metrics" else "service"
         if service.metrics_url:
-            targets.append(ScrapeTarget(role, _address(service.metrics_url, f"service {service.name}"), service.name))
+            address = _address(service.metrics_url, f"service {service.name}")
+            targets.append(
+                ScrapeTarget(role, address, service.name, of_services if service.data == str(folder) else "")
+            )
         else:
             warnings.append(
                 f"Prometheus will not scrape the {service.name} service: start that service with --metrics-port"

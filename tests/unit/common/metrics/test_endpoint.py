@@ -9,6 +9,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from support.clients.http_status import status_of
 from support.clients.scrape import Scrape, get, scrape
 
 from logctl.common.errors import Unreachable, UsageError
@@ -160,3 +161,12 @@ def test_a_malformed_host_is_not_blamed_on_the_port():
     with pytest.raises(UsageError) as caught:
         MetricsEndpoint("ä..invalid", 0, collect=one, health=str, ready=str)
     assert caught.value.hint == "give the metrics endpoint a host name or IP address of this machine"
+
+
+def test_with_a_password_only_the_status_of_the_checks_needs_no_login():
+    with serving(ready=lambda: "topic payroll is lost", password="sécret") as endpoint:
+        url = f"http://{endpoint.address}"
+        logins = None, "metrics:", "other:sécret", "metrics:sécret"
+        assert [status_of(f"{url}/metrics", login) for login in logins] == [401, 401, 401, 200]
+        assert [status_of(f"{url}/{path}") for path in ("health", "ready")] == [200, 503]
+        assert b"payroll" not in exchange(endpoint, b"GET /ready HTTP/1.1\r\n\r\n")

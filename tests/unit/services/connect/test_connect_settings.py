@@ -12,6 +12,7 @@ from logctl.admin.contexts.target import ClusterTarget, refuse_to_ask, resolve_c
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.services.connect.server.plugins import InstalledPlugin, PluginSource
+from logctl.services.connect.server.rest_logins import with_basic_auth
 from logctl.services.connect.server.settings import check_listeners, with_listener, worker_identity, worker_properties
 
 OPEN = {"listeners": "https://:8443"}
@@ -136,3 +137,12 @@ def test_a_connection_that_java_cannot_make_is_refused(properties: tuple[str, ..
 def test_a_workers_identity_is_its_group_and_includes_renamed_storage_topics():
     topics = {"billing-configs": "config", "positions": "offset", "billing-status": "status"}
     assert worker_identity({"group.id": "billing", "offset.storage.topic": "positions"}) == ("billing", topics)
+
+
+def test_logins_add_the_extension_and_refuse_what_would_evade_it() -> None:
+    assert with_basic_auth({"rest.extension.classes": "Own"}, "") == {"rest.extension.classes": f"{BASIC_AUTH},Own"}
+    for name, value in (("admin.listeners", "http://127.0.0.1:8084"), ("connect.protocol", "eager")):
+        with pytest.raises(UsageError, match=name):
+            with_basic_auth({name: value}, "")
+    with pytest.raises(UsageError, match="KAFKA_OPTS"):
+        with_basic_auth({}, "-Djava.security.auth.login.config=own.conf")

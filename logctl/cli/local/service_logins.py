@@ -1,0 +1,149 @@
+"""`logctl up --service-logins`: the options that make services require logins, and the check that they do."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from logctl.cli.shell.output import note, warn
+from logctl.common.errors import UsageError
+from logctl.common.metrics_listener import METRICS_USER, PASSWORD_SETTING, SETTING
+from logctl.local import folder_logins, local_nodes, start_options
+from logctl.local.folder_logins import METRICS, password_file
+from logctl.local.secured_folder import ADMIN, admin_properties, is_secured
+from logctl.local.start_flags import StartFlags, given_settings
+
+if TYPE_CHECKING:
+    from logctl.local.services import LocalService
+
+_PROBE_TIMEOUT_S: Final = 10.0
+
+
+def check_logins(folder: Path, kinds: Collection[str], *, secure: bool) -> None:
+    """Raises UsageError for a folder or a service that cannot have logins."""
+    if not is_secured(folder) and local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
+        raise UsageError(
+            f"--service-logins needs a secured cluster, and the nodes of {folder} were started without --secure",
+            "start with --secure and a new --data folder, or secure the running nodes with `logctl node secure`",
+        )
+    if not (secure or is_secured(folder)):
+        raise UsageError("--service-logins needs a secured cluster", "add --secure")
+    if "flink" in kinds:
+        others = ",".join(kind for kind in kinds if kind != "flink") or "none"
+        raise UsageError(
+            f"the services of {folder} must require logins (--service-logins), but Flink's SQL gateway and REST port "
+            "have no login: any local user could run code through them",
+            f"give `--with {others}`; to accept the risk, start Flink with `logctl service flink run`",
+        )
+
+
+def with_logins(folder: Path, flags: StartFlags) -> StartFlags:
+    """Make the logins, and return the flags with the password of the nodes' metrics. For nodes that run, the setting is
+    stored for their next start. Raises LogctlError."""
+    stored, path = start_options.load(folder), str(password_file(folder, METRICS))
+    given = {entry.name: entry.text for entry in given_settings(flags.settings)}
+    if PASSWORD_SETTING in flags.unset or given.get(PASSWORD_SETTING, path) != path:
+        raise UsageError(
+            f"{PASSWORD_SETTING} cannot be changed in a data folder with --service-logins",
+            f"to change the password, run `logctl down{local_nodes.data_flag(folder)}` and edit {path}",
+        )
+    folder_logins.make_logins(folder)
+    has_metrics = any(settings.get(SETTING) for settings in (given, stored.settings, *stored.of_nodes.values()))
+    if not has_metrics or stored.settings.get(PASSWORD_SETTING) == path:
+        return flags
+    if not local_nodes.nodes_in(folder):
+        return flags._replace(settings=(*flags.settings, f"{PASSWORD_SETTING}={path}"))
+    start_options.save(folder, stored.with_settings({PASSWORD_SETTING: path}))
+    return flags
+
+
+def login_options(folder: Path, kind: str, *, has_metrics: bool) -> list[str]:
+    """Return the options of a service's `run` command. They name files, never a password."""
+    options = ["--metrics-password-file", str(password_file(folder, METRICS))] if has_metrics or kind == METRICS else []
+    if kind in ("registry", "connect"):
+        options += ["--login", f"{ADMIN}=file:{password_file(folder, kind)}"]
+    if kind == "connect":
+        options += ["--registry-config", str(folder_logins.registry_properties(folder))]
+    return options
+
+
+def is_open(service: LocalService) -> bool:
+    """Whether a port of the service answers a request without a login."""
+    return any(_requires_login(url) is False for url in _urls_of(service))
+
+
+def announce_logins(folder: Path) -> None:
+    """Store the logins in the folder's contexts, which a start of nodes also does, and report on each port."""
+    from logctl.admin.access.secured_folder import add_service_logins
+
+    try:
+        add_service_logins(folder)
+    except UsageError as error:
+        warn(f"the services' logins were not stored in a context: {error.message}")
+    _report_ports(folder)
+
+
+def _report_ports(folder: Path) -> None:
+    """Ask each HTTP port of the cluster's local nodes and services without a login, and name those that do not refuse.
+    Say where the logins of the others are."""
+    from logctl.local.services import all_services
+
+    nodes = local_nodes.running_in(folder)
+    cluster_ids, has_metrics = {node.cluster_id for node in nodes}, False
+    for node in nodes:
+        if node.metrics_url:
+            remedy = f"run `logctl down{local_nodes.data_flag(folder)}`, and repeat this command"
+            has_metrics |= _confirm(node.metrics_url, f"node {node.node_id}", remedy)
+    for service in all_services():
+        is_own = service.data == str(folder.resolve())
+        if service.state != "running" or not (is_own or service.cluster_id in cluster_ids):
+            continue
+        remedy = f"stop the service with `logctl service stop {service.name}`"
+        closed = [url for url in _urls_of(service) if _confirm(url, f"service '{service.name}'", remedy)]
+        has_metrics |= is_own and service.metrics_url in closed
+        if is_own and service.url in closed:
+            path = folder_logins.login_file(folder, service.kind)
+            where = f"USER:PASSWORD is in {path}"
+            if service.kind == "registry":
+                where = f"applications find basic.auth.user.info in {folder_logins.registry_properties(folder)}"
+            note(f"service '{service.name}' requires a login: {where}")
+    if has_metrics:
+        note(
+            f"metrics require the user {METRICS_USER} and the password in {password_file(folder, METRICS)}; "
+            "`logctl metrics setup` configures Prometheus with this login"
+        )
+
+
+def _urls_of(service: LocalService) -> Iterator[str]:
+    if service.url and service.kind != METRICS:
+        yield service.url
+    if service.metrics_url:
+        yield service.metrics_url
+
+
+def _confirm(url: str, owner: str, remedy: str) -> bool:
+    """Return whether the URL requires a login, and warn otherwise."""
+    requires_login = _requires_login(url)
+    if requires_login is None:
+        warn(f"cannot confirm that {owner} requires a login: {url} gave no plain HTTP answer")
+    elif not requires_login:
+        warn(f"{owner} was started without a login, so any local user can use {url}; {remedy}")
+    return bool(requires_login)
+
+
+def _requires_login(url: str) -> bool | None:
+    """None if the URL does not answer plain HTTP."""
+    from http.client import HTTPConnection, HTTPException
+    from urllib.parse import urlsplit
+
+    parts = urlsplit(url)
+    if parts.scheme != "http":
+        return None
+    try:
+        with closing(HTTPConnection(parts.netloc, timeout=_PROBE_TIMEOUT_S)) as connection:
+            connection.request("GET", parts.path or "/")
+            return connection.getresponse().status == 401
+    except (OSError, HTTPException):
+        return None

@@ -1,0 +1,63 @@
+"""`logctl up --service-logins`: the services of a secured data folder refuse requests without their logins."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+import yaml
+from support.clients.http_status import status_of
+from support.clusters.services import PATIENT, log_of, logctl, service_named
+from support.command_runner import run_command
+
+from logctl.admin.contexts import contexts
+from logctl.local import local_nodes
+
+pytestmark = pytest.mark.timeout(400)
+
+
+def test_logins_are_added_to_running_services_and_remembered(folder: Path, tmp_path: Path) -> None:
+    options = "--secure", "--with", "registry,metrics", "--metrics-port", 0
+    assert "--service-logins" in logctl("up", "--detach", "--port", 0, *options, *PATIENT).err
+    url = service_named("registry").url
+    assert status_of(f"{url}/subjects") == 200
+
+    added = logctl("up", "--detach", "--service-logins", *PATIENT).err
+    assert "node 1 was started without a login" in added
+    assert str(folder / "logins/registry.properties") in added
+    client = local_nodes.read_properties(folder / "logins/registry.properties")
+    assert client["schema.registry.url"] == service_named("registry").url == url
+    assert [status_of(f"{url}/subjects", login) for login in (None, client["basic.auth.user.info"])] == [401, 200]
+    stored = contexts.load().contexts[folder.name].properties
+    assert stored["schema.registry.basic.auth.user.info"] == f"file:{folder}/logins/registry.login"
+    for choice in ((), ("--registry", url)):
+        assert run_command("schema", "list", "-o", "json", *choice, *PATIENT).json["subjects"] == []
+
+    logctl("down", *PATIENT)
+    restarted = logctl("up", "--detach", *PATIENT).err
+    assert "without a login" not in restarted
+    assert run_command("metrics", "setup", str(tmp_path / "monitoring")).code == 0
+    scrape_login = yaml.safe_load((tmp_path / "monitoring/prometheus.yml").read_text())["scrape_configs"][1][
+        "basic_auth"
+    ]
+    login = f"{scrape_login['username']}:{Path(scrape_login['password_file']).read_text()}"
+    for owner in (*local_nodes.nodes_in(folder), service_named("registry"), service_named("metrics")):
+        assert [status_of(owner.metrics_url, given) for given in (None, login)] == [401, 200]
+
+    assert {path.stat().st_mode & 0o777 for path in (folder / "logins").iterdir()} == {0o600}
+    shown = added + restarted + log_of("registry") + log_of("metrics") + (folder / "node-1.log").read_text()
+    assert not any(path.read_text() in shown for path in (folder / "logins").glob("*.password"))
+    assert "Flink" in run_command("up", "--detach", "--with", "flink").err
+
+
+@pytest.mark.parametrize(
+    ("options", "named"),
+    [
+        ((), "--secure"),
+        (("--secure", "--with", "registry,flink"), "--with registry"),
+        (("--ephemeral",), "--ephemeral"),
+    ],
+)
+def test_what_cannot_have_logins_is_refused_before_a_file_is_written(folder: Path, options, named: str) -> None:
+    refused = run_command("up", "--service-logins", *options)
+    assert (refused.code, named in refused.err, (folder / "logins").exists()) == (2, True, False)
