@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 _LABEL_MAX_BYTES: Final = 63
+SocketAddress = tuple[int, int, int, str, Any]
 
 
-def resolve(host: str, port: int | None, flags: int = 0) -> Sequence[tuple[int, int, int, str, Any]]:
+def resolve(host: str, port: int | None, flags: int = 0) -> Sequence[SocketAddress]:
     """The TCP addresses of `host`, as `socket.getaddrinfo` returns them. Raises OSError, also for a malformed name."""
     name = _encoded(host)
     if name is None:

@@ -10,6 +10,9 @@ The callback of a request is called exactly once: with the response, or with Non
 does not know the API, or time ran out. When a line breaks, all its requests fail. The next request connects again, but
 not sooner than a moment after the last failure, doubling up to a second; a request before that fails at once.
 
+A host name is looked up for each connection, in a thread: a container's name may resolve late, slowly, or to another
+address than before. The name's addresses are tried in order.
+
 Where the other node's listener requires it, a line begins with a TLS handshake, and logs in after ApiVersions. A login
 that ends is renewed in time, between other requests.
 
@@ -36,7 +39,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
 from logctl.common.errors import LogctlError
-from logctl.engine.network.host_names import resolve
+from logctl.engine.network.host_names import SocketAddress, resolve
 from logctl.engine.network.keepalive import PROBE_KEEPALIVE
 from logctl.security.channel import Access, Channel
 from logctl.wire.connection import ClientConversation, NotOffered
@@ -198,6 +201,11 @@ class _Line:
         self._socket: socket.socket | Channel | None = None
         """What the loop watches: with TLS the channel, once it is connected."""
         self._channel: Channel
+        self._lookup_runs = False
+        self._awaits_lookup = False
+        """False when the line has failed since the lookup began."""
+        self._untried: list[SocketAddress] = []
+        self._was_refused = False
         self._connected = False
         self._secured = False
         self._exchange: SaslExchange | None = None
@@ -234,7 +242,6 @@ class _Line:
         self._probing = True
         if self._socket is None and self._peers.loop.time() >= self._closed_until_s and not self._peers.closed:
             self._connect()
-            self._watch = self._peers.loop.call_later(_PROBE_CONNECT_S, self._give_up_connecting)
 
     def _give_up_connecting(self) -> None:
         self._watch = None
@@ -245,9 +252,35 @@ class _Line:
 
     def _connect(self) -> None:
         self._conversation = self._peers.conversation(self._node_id)
-        self._connected = self._secured = False
+        self._connected = self._secured = self._was_refused = False
+        self._awaits_lookup = True
         try:
-            family, kind, protocol, _, address = resolve(self.endpoint.host, self.endpoint.port)[0]
+            addresses = resolve(self.endpoint.host, self.endpoint.port, socket.AI_NUMERICHOST)
+        except OSError:
+            if not self._lookup_runs:
+                Thread(target=self._look_up, name="lookup", daemon=True).start()
+                self._lookup_runs = True
+        else:
+            self._on_addresses(addresses)
+
+    def _look_up(self) -> None:
+        addresses: Sequence[SocketAddress] = ()
+        with suppress(OSError):
+            addresses = resolve(self.endpoint.host, self.endpoint.port)
+        with suppress(RuntimeError):  # the node has stopped, and its loop is closed
+            self._peers.loop.call_soon_threadsafe(self._on_addresses, addresses)
+
+    def _on_addresses(self, addresses: Sequence[SocketAddress]) -> None:
+        is_awaited, self._awaits_lookup, self._lookup_runs = self._awaits_lookup, False, False
+        if is_awaited and addresses:
+            self._untried = list(addresses)
+            self._connect_next()
+        elif is_awaited:
+            self._break(f"its host name {self.endpoint.host!r} does not resolve")
+
+    def _connect_next(self) -> None:
+        family, kind, protocol, _, address = self._untried.pop(0)
+        try:
             self._socket = bare = socket.socket(family, kind, protocol)
             bare.setblocking(False)
             bare.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -256,14 +289,14 @@ class _Line:
             bare.connect(address)
         except BlockingIOError:
             pass
-        except socket.gaierror:
-            self._peers.loop.call_soon(self._break, f"its host name {self.endpoint.host!r} does not resolve")
-            return
         except OSError as problem:
             self._peers.loop.call_soon(self._not_reached, problem.errno)
             return
         assert self._socket is not None
         self._peers.loop.add_writer(self._socket, self._writable)
+        if self._probing:
+            self._stop_watching()
+            self._watch = self._peers.loop.call_later(_PROBE_CONNECT_S, self._give_up_connecting)
 
     def _writable(self) -> None:
         if not self._connected:
@@ -461,11 +494,17 @@ class _Line:
         self.fail(responses)
 
     def _not_reached(self, code: int | None) -> None:
+        self._was_refused |= code == errno.ECONNREFUSED
+        if self._untried and not self._connected:
+            self._close_socket()
+            self._connect_next()
+            return
+        was_refused = code == errno.ECONNREFUSED or (self._was_refused and not self._connected)
         self.fail()
         was_reached, self._was_reached = self._was_reached, False
         if self.endpoint.only_connects and not was_reached:
             return
-        if code == errno.ECONNREFUSED:
+        if was_refused:
             self._peers.report(self._peers.refused, self._node_id, self.endpoint)
         elif code in _UNREACHABLE and self._probing:
             self._peers.report(self._peers.unreachable, self._node_id, self.endpoint)
@@ -474,11 +513,8 @@ class _Line:
         """The line is broken: its requests fail, and the next attempt is a moment later. `responses` are responses that
         came before it broke."""
         loop = self._peers.loop
-        if self._socket is not None:
-            loop.remove_reader(self._socket)
-            loop.remove_writer(self._socket)
-            self._socket.close()
-            self._socket = None
+        self._close_socket()
+        self._awaits_lookup, self._untried = False, []
         self._closed_until_s = loop.time() + self._pause_s
         if self._connected and not self._conversation.negotiated:
             self._failed_handshakes += 1
@@ -494,10 +530,20 @@ class _Line:
         lost = [(asked.done, None) for asked in (*self._unanswered(), *self._waiting)]
         self._conversation.pending.clear()
         self._waiting.clear()
+        self._stop_watching()
+        self._peers.complete_all([*responses, *lost])
+
+    def _close_socket(self) -> None:
+        if self._socket is not None:
+            self._peers.loop.remove_reader(self._socket)
+            self._peers.loop.remove_writer(self._socket)
+            self._socket.close()
+            self._socket = None
+
+    def _stop_watching(self) -> None:
         if self._watch is not None:
             self._watch.cancel()
             self._watch = None
-        self._peers.complete_all([*responses, *lost])
 
     def _unanswered(self) -> Iterator[_Asked]:
         """What was sent, in order, without the negotiation of versions."""

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import socket
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
+from threading import Event, current_thread, main_thread
 from typing import Any
 
 import pytest
@@ -213,3 +215,56 @@ def test_a_malformed_host_name_fails_the_request_like_an_unknown_host(room: Room
     room.ask(VoteRequest(), node_id=3)
     assert room.answers(1) == [None]
     assert room.said == [f"The connection to node 3 failed: its host name {host!r} does not resolve"]
+
+
+class Names:
+    """Stands in for the resolver: `addresses` are those of every name. A lookup waits until `answers` is set."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.addresses: list[str] = []
+        self.answers = Event()
+        self.answers.set()
+        self._numeric = partial(socket.getaddrinfo, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        monkeypatch.setattr(socket, "getaddrinfo", self._look_up)
+
+    def _look_up(self, host: bytes, port: int, flags: int, **_: object) -> list[Any]:
+        if flags & socket.AI_NUMERICHOST or host[:1].isdigit():
+            return self._numeric(host, port)
+        assert current_thread() is not main_thread(), "a lookup would stop the node"
+        self.answers.wait()
+        if not self.addresses:
+            raise socket.gaierror(socket.EAI_NONAME, "unknown")
+        return [self._numeric(address, port)[0] for address in self.addresses]
+
+
+def test_a_slow_lookup_delays_no_other_node(
+    room: Room, broker: ScriptedBroker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    names = Names(monkeypatch)
+    names.answers.clear()
+    room.endpoints[3] = PeerEndpoint("kafka-3", broker.port)
+    room.ask(VoteRequest(), node_id=3)
+    assert room.answers(1) == [None]
+    while room.responses[-1] is None:
+        room.ask(VoteRequest())
+        room.answers(len(room.responses) + 1)
+    names.answers.set()
+
+
+def test_a_name_may_resolve_late_and_to_other_addresses(
+    room: Room, broker: ScriptedBroker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def ask_until(condition: Callable[[], object]) -> None:
+        while not condition():
+            room.ask(VoteRequest(), node_id=3)
+            room.answers(len(room.responses) + 1)
+
+    names = Names(monkeypatch)
+    room.endpoints[3] = PeerEndpoint("kafka-3", broker.port)
+    ask_until(lambda: room.said)
+    names.addresses = ["127.0.0.2"]
+    ask_until(lambda: room.refused)
+    assert room.refused == [3]
+    names.addresses = ["127.0.0.2", "127.0.0.1"]
+    ask_until(lambda: room.responses[-1] is not None or len(room.refused) > 1)
+    assert room.refused == [3], "a refusal counts only if no address of the name accepts"
