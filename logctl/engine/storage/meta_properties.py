@@ -86,7 +86,7 @@ def parse_properties(text: str) -> dict[str, str]:
             name, separator, value = stripped.partition("=")
             if not separator:
                 raise ValueError(f"the line {stripped[:40]!r} is not of the form name=value")
-            found[name.strip()] = value.strip()
+            found[name.strip()] = re.sub(r"\\([=:#!])", r"\1", value.strip())  # Java escapes these in a cluster id
     return found
 
 
@@ -193,10 +193,12 @@ def encode_bootstrap(features: Mapping[str, int], now_ms: int, more: Sequence[An
 
 _HARMLESS: Final = frozenset({DIRECTORY, BOOTSTRAP, f"{BOOTSTRAP}.tmp", f"{META_PROPERTIES}.tmp", LOCK, "lost+found"})
 """Files that a directory may hold before it has an identity: those of an interrupted formatting, and the system's."""
+_MARKERS: Final = frozenset({".gitkeep", ".gitignore", ".keep", ".DS_Store"})
+"""Files in the otherwise empty folders that projects mount into containers."""
 
 
 def _refuse_strange_files(disk: Disk, path: str) -> None:
-    strange = [name for name in _listing(disk, path) if name not in _HARMLESS]
+    strange = [name for name in _listing(disk, path) if name not in _HARMLESS | _MARKERS]
     first = {OffsetAndEpoch(0, 0).file_name, f"{OffsetAndEpoch(0, 0).file_name}.tmp"}
     strange += [f"{DIRECTORY}/{name}" for name in _listing(disk, f"{path}/{DIRECTORY}") if name not in first]
     if strange:

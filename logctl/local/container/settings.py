@@ -7,6 +7,7 @@ defaults also complete settings that name neither roles nor a quorum.
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -61,8 +62,9 @@ def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigF
         foreign.refuse_default_node()
     defaults = _defaults(given, root, is_single=is_single)
     entries[:0] = [ConfigFileEntry(name, text, _DEFAULTS_PLACE) for name, text in defaults.items() if name not in given]
-    texts = {entry.name: entry.text for entry in config_providers.resolved(_last_of_each(entries))}
+    texts = {entry.name: entry.text for entry in config_providers.resolved(last_of_each(entries))}
     protocols = _listener_protocols(texts)
+    entries = _with_full_host_name(entries, texts)
     java.refuse_protections(uses_tls=any(protocol.endswith("SSL") for protocol in protocols.values()))
     if jaas_file := java.jaas_file:
         entries += jaas_entries(jaas_file, [name for name in protocols if protocols[name].startswith("SASL_")], texts)
@@ -71,8 +73,9 @@ def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigF
     return ContainerSettings(entries, variables.get("CLUSTER_ID", "").strip() or DEFAULT_CLUSTER_ID, remarks)
 
 
-def _last_of_each(entries: Sequence[ConfigFileEntry]) -> Collection[ConfigFileEntry]:
-    return {entry.name: entry for entry in entries}.values()
+def last_of_each(entries: Sequence[ConfigFileEntry]) -> list[ConfigFileEntry]:
+    """Return the entries that no later entry overrides."""
+    return list({entry.name: entry for entry in entries}.values())
 
 
 def _defaults(given: Collection[str], root: Path, *, is_single: bool) -> dict[str, str]:
@@ -91,13 +94,32 @@ def _defaults(given: Collection[str], root: Path, *, is_single: bool) -> dict[st
 
 def _listener_protocols(texts: Mapping[str, str]) -> dict[str, str]:
     """Return the security protocol of each listener that the node opens or connects to. The node checks them later."""
+    mapped = dict(item.partition(":")[::2] for item in _items(texts, PROTOCOLS))
+    names = [*_addresses(texts, "listeners"), *_items(texts, "controller.listener.names")]
+    protocols = {name.upper(): protocol.upper() for name, protocol in mapped.items()}
+    return {name: protocols.get(name, name) for name in map(str.upper, names)}
 
-    def items(name: str) -> list[str]:
-        return [item for item in "".join(texts.get(name, "").upper().split()).split(",") if item]
 
-    mapped = dict(item.partition(":")[::2] for item in items(PROTOCOLS))
-    names = [item.partition("://")[0] for item in items("listeners")] + items("controller.listener.names")
-    return {name: mapped.get(name, name) for name in names}
+def _with_full_host_name(entries: list[ConfigFileEntry], texts: Mapping[str, str]) -> list[ConfigFileEntry]:
+    """Return the entries with the fully qualified name for advertised addresses without a host, as in Apache Kafka.
+    The short name of a pod does not resolve in other pods."""
+    addresses = _addresses(texts, "listeners") | _addresses(texts, ADVERTISED)
+    unnamed = {name: address for name, address in addresses.items() if address.startswith(":")}
+    if not unnamed or not (host := socket.getfqdn()).startswith(f"{socket.gethostname()}."):
+        return entries
+    addresses = _addresses(texts, ADVERTISED) | {name: host + address for name, address in unnamed.items()}
+    text = ",".join(f"{name}://{address}" for name, address in addresses.items())
+    place = next((entry.place for entry in reversed(entries) if entry.name == ADVERTISED), _DEFAULTS_PLACE)
+    return [*entries, ConfigFileEntry(ADVERTISED, text, place)]
+
+
+def _addresses(texts: Mapping[str, str], setting: str) -> dict[str, str]:
+    pairs = (item.partition("://") for item in _items(texts, setting))
+    return {name.upper(): address for name, _, address in pairs}
+
+
+def _items(texts: Mapping[str, str], setting: str) -> list[str]:
+    return [item for item in "".join(texts.get(setting, "").split()).split(",") if item]
 
 
 def _misspelt_listeners(entries: Sequence[ConfigFileEntry], listeners: Collection[str]) -> Iterator[str]:

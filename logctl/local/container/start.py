@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final
 
 from logctl.common.errors import UsageError
+from logctl.engine.config.addresses import EVERYWHERE, SEEDS, ListenerAddress
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import RealDisk
+from logctl.engine.network.host_names import resolve
 from logctl.engine.node import format_node
+from logctl.engine.storage.log_dir_setup import STANDALONE
 from logctl.engine.storage.meta_properties import read_identity
 from logctl.local.bundled.single_node import run_entries
-from logctl.local.container.settings import ContainerSettings, container_settings
+from logctl.local.container.settings import ContainerSettings, container_settings, last_of_each
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, check_format, given_settings
 
@@ -43,4 +48,41 @@ def format_if_new(container: ContainerSettings) -> list[str]:
             )
     if all(identities.values()):
         return []
-    return [message for message in format_node(container.entries, container.cluster_id) if "warning" not in message]
+    is_founder = identities[settings.metadata_dir] is None and _founds_quorum(settings)
+    return format_node(last_of_each(container.entries), container.cluster_id, STANDALONE if is_founder else "")
+
+
+def _founds_quorum(settings: Settings) -> bool:
+    """Return whether a new node is the first voter of a dynamic quorum: a controller whose only bootstrap server is
+    itself. Raises UsageError for one of several, which cannot know whether the other servers have a quorum."""
+    if settings.voters or not any(_is_own(seed, settings) for seed in settings.seeds):
+        return False
+    if len(settings.seeds) > 1:
+        raise UsageError(
+            f"{settings.place(SEEDS)}: this controller has no data and is one of several bootstrap servers, "
+            "so the first voters are unknown",
+            "set KAFKA_CONTROLLER_QUORUM_VOTERS=ID@HOST:PORT,...; or format the volume first, with `kafka-storage.sh "
+            "format` and --initial-controllers for a new cluster, or --no-initial-controllers for a running cluster",
+        )
+    return True
+
+
+def _is_own(seed: ListenerAddress, settings: Settings) -> bool:
+    listeners = [
+        one for one in (*settings.controller_listeners, *settings.advertised_controllers) if one.port == seed.port
+    ]
+    if any(listener.host == seed.host for listener in listeners):
+        return True
+    if not any(listener.host in ("", *EVERYWHERE) for listener in listeners):
+        return False
+    return seed.host == socket.gethostname() or _is_local(seed.host)
+
+
+def _is_local(host: str) -> bool:
+    """Return whether the name has an address of this machine, as the name of a compose service has."""
+    with suppress(OSError):
+        family, kind, protocol, _, address = resolve(host, 0)[0]
+        with socket.socket(family, kind, protocol) as probe:
+            probe.bind(address)
+        return True
+    return False

@@ -35,9 +35,11 @@ def entries_of(name: str, text: str, place: str) -> list[ConfigFileEntry]:
     private key or a JAAS entry would otherwise be logged as unknown names.
     """
     lines = text.replace("\r\n", "\n").replace("\r", "\n")
+    joined = lines.replace("\\\n", "")
+    later_names = (line.partition("=")[0].strip() for line in joined.split("\n")[1:])
+    if any(later and not later.startswith("#") and later not in broker_settings() for later in later_names):
+        return [ConfigFileEntry(name, trimmed(joined), place, from_file=True)]
     first, *others = parse_settings(f"value={lines}", place)
-    if any(pair.name not in broker_settings() for pair in others):
-        return [ConfigFileEntry(name, trimmed(lines.replace("\\\n", "")), place, from_file=True)]
     pairs = [first._replace(name=name), *others]
     return [ConfigFileEntry(pair.name, pair.value, place, from_file=True) for pair in pairs]
 

@@ -1,0 +1,216 @@
+"""What the container's entry point makes of variables, mounted files and volumes."""
+
+from __future__ import annotations
+
+import random
+import socket
+from pathlib import Path
+
+import pytest
+from support.clusters.containers import mount
+from support.command_runner import run_command
+
+from logctl.common.errors import UsageError
+from logctl.engine.config.catalogue import broker_settings
+from logctl.engine.config.settings import Settings
+from logctl.engine.listeners.settings import ListenerSettings
+from logctl.local.container.settings import DEFAULT_CLUSTER_ID, ROOT_VARIABLE, ContainerSettings, container_settings
+from logctl.local.container.start import format_if_new
+from logctl.local.container.variables import entries_of, setting_name, variable_name
+
+SASL = {"KAFKA_LISTENERS": "SASL_PLAINTEXT://127.0.0.1:1", "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN"}
+TLS = {"KAFKA_ADVERTISED_LISTENERS": "SSL://kafka:9093"}
+CONTROLLER = {
+    "KAFKA_NODE_ID": "1",
+    "KAFKA_PROCESS_ROLES": "controller",
+    "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+    "KAFKA_LISTENERS": "CONTROLLER://0.0.0.0:9093",
+}
+
+
+def container(root: Path, **variables: str) -> ContainerSettings:
+    return container_settings({ROOT_VARIABLE: str(root), **variables})
+
+
+def texts(root: Path, **variables: str) -> dict[str, str]:
+    return {entry.name: entry.text for entry in container(root, **variables).entries}
+
+
+def checked(root: Path, **variables: str) -> Settings:
+    return Settings.of(container(root, **variables).entries)
+
+
+def refusal(root: Path, **variables: str) -> str:
+    with pytest.raises(UsageError) as raised:
+        format_if_new(container(root, **variables))
+    return f"{raised.value.message} {raised.value.hint}"
+
+
+def test_no_variable_gives_one_node_on_9092(tmp_path: Path) -> None:
+    settings = checked(tmp_path, PATH="/bin", CLUSTER_ID="")
+    assert [(one.host, one.port) for one in (*settings.listeners, *settings.advertised)] == [
+        ("", 9092),
+        ("localhost", 9092),
+    ]
+    assert (settings.node_id, settings.is_broker, settings.is_controller) == (1, True, True)
+    assert settings.log_dirs == [f"{tmp_path}/tmp/kraft-combined-logs"]
+    assert container(tmp_path, CLUSTER_ID="")[1:] == (DEFAULT_CLUSTER_ID, [])
+
+
+def test_a_node_with_roles_gets_the_defaults_of_the_broker_not_of_the_default_file(tmp_path: Path) -> None:
+    settings = checked(tmp_path, **CONTROLLER, KAFKA_ADVERTISED_LISTENERS="")
+    assert (settings.log_dirs, settings.integer("offsets.topic.replication.factor")) == (
+        [f"{tmp_path}/tmp/kafka-logs"],
+        3,
+    )
+    assert checked(tmp_path, **CONTROLLER, KAFKA_LOG_DIR="/data").log_dirs == ["/data"]
+
+
+def test_every_setting_has_a_variable() -> None:
+    chance = random.Random(1)
+    made_up = [
+        "".join(chance.choice(("a", "kafka")) + chance.choice("._-") for _ in range(4)) + "z" for _ in range(200)
+    ]
+    for name in (*broker_settings(), *made_up):
+        assert setting_name(variable_name(name)) == name
+
+
+def test_variables_override_the_mounted_file(tmp_path: Path) -> None:
+    mount(tmp_path, "/mnt/shared/config/server.properties", "num.partitions=2\nbroker.rack=a")
+    settings = checked(tmp_path, KAFKA_NUM_PARTITIONS="5")
+    assert (settings.integer("num.partitions"), settings.text("broker.rack")) == (5, "a")
+
+
+def test_listeners_follow_from_the_advertised_listeners(tmp_path: Path) -> None:
+    derived = texts(tmp_path, KAFKA_LISTENERS="", KAFKA_ADVERTISED_LISTENERS="A://kafka:1,B://[::1]:2")
+    assert derived["listeners"] == "A://0.0.0.0:1,B://0.0.0.0:2"
+
+
+def test_an_address_without_a_host_advertises_the_full_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(socket, "gethostname", lambda: "kafka-0")
+    monkeypatch.setattr(socket, "getfqdn", lambda: "kafka-0.kafka.svc")
+    listeners = {"KAFKA_LISTENERS": "A://:1,B://:2,C://:3", "KAFKA_ADVERTISED_LISTENERS": "A://:4,B://outside:5"}
+    advertised = texts(tmp_path, **listeners)["advertised.listeners"]
+    assert advertised == "A://kafka-0.kafka.svc:4,B://outside:5,C://kafka-0.kafka.svc:3"
+
+
+@pytest.mark.parametrize("text", ["-----BEGIN KEY-----\nc2VjcmV0\n==\n-----END KEY-----", 'M required\npassword="s";'])
+def test_the_lines_of_a_secret_do_not_become_names(text: str) -> None:
+    assert [entry[:2] for entry in entries_of("name", f"{text}\n", "KAFKA_NAME")] == [("name", text)]
+
+
+def test_variables_without_effect_are_named_once_and_without_values(tmp_path: Path) -> None:
+    names = ["KAFKA_HEAP_OPTS", "KAFKA_OPTS", "KAFKA_JMX_PORT", "KAFKA_LOG4J_LOGGERS", "KAFKA_CFG_NODE_ID"]
+    names += ["KAFKA_CONFLUENT_LICENSE", "KAFKA_CLIENT_PASSWORDS", "KAFKA_CLUSTER_ID", "KAFKA_NUM_PARTITION"]
+    names += ["KAFKA_ZOOKEEPER_CONNECT", "KAFKA_SSL_KEY_CREDENTIALS"]
+    made = container(tmp_path, **CONTROLLER, **dict.fromkeys(names, "s3cret"))
+    log = " ".join([*made.remarks, *Settings.of(made.entries).remarks])
+    assert {name: log.count(name) for name in names} == dict.fromkeys(names, 1)
+    assert "num.partitions" in log
+    assert "s3cret" not in log
+
+
+def test_service_links_are_no_settings(tmp_path: Path) -> None:
+    endings = ("SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENTS", "PORT", "PORT_9092_TCP", "PORT_9092_TCP_PORT")
+    links = {
+        f"{service}_{ending}": "tcp://kafka:9092"
+        for service in ("KAFKA", "KAFKA_UI", "KAFKA_PORT_A")
+        for ending in endings
+    }
+    made = container(tmp_path, **links)
+    assert made.entries == container(tmp_path).entries
+    assert ["enableServiceLinks" in remark for remark in made.remarks] == [True]
+
+
+def test_a_listeners_name_with_one_underscore_gets_the_right_spelling(tmp_path: Path) -> None:
+    made = container(tmp_path, **SASL, KAFKA_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG="x")
+    assert "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_PLAIN_SASL_JAAS_CONFIG" in made.remarks[0]
+
+
+@pytest.mark.parametrize(
+    ("variables", "named"),
+    [
+        ({"KAFKA_CFG_PROCESS_ROLES": "broker"}, "Bitnami"),
+        ({"KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181", "KAFKA_BROKER_ID": "2"}, "KRaft"),
+        ({"KAFKA_AUTHORIZER_CLASS_NAME": "com.example.Authorizer"}, "KAFKA_AUTHORIZER_CLASS_NAME"),
+        ({"KAFKA_OPTS": "-Xss1m -Djava.security.manager"}, "java.security.manager"),
+        ({"JAVA_TOOL_OPTIONS": "-Dcom.sun.net.ssl.checkRevocation=true", **TLS}, "checkRevocation"),
+        ({"KAFKA_NUM_PARTITIONS": "many"}, "KAFKA_NUM_PARTITIONS"),
+        ({"KAFKA_SSL_KEY_CREDENTIALS": "s3cret", **TLS}, "KAFKA_SSL_KEY_CREDENTIALS"),
+        ({"KAFKA_OPTS": "-Djava.security.auth.login.config=/missing.conf", **SASL}, "/missing.conf"),
+        ({"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "127.0.0.1:9093,127.0.0.1:9094", **CONTROLLER}, "QUORUM_VOTERS"),
+    ],
+)
+def test_a_refused_start_formats_nothing(tmp_path: Path, variables: dict[str, str], named: str) -> None:
+    message = refusal(tmp_path, **variables)
+    assert named in message
+    assert "s3cret" not in message
+    assert not list(tmp_path.iterdir())
+
+
+def test_options_for_tls_do_not_stop_a_node_without_tls(tmp_path: Path) -> None:
+    assert container(tmp_path, KAFKA_OPTS="-Djavax.net.ssl.trustStore=/a -Djava.security.manager=allow").remarks
+
+
+def test_secrets_override_settings_only_where_apaches_image_reads_them(tmp_path: Path) -> None:
+    mount(tmp_path, "/etc/kafka/secrets/password", "mounted\n\n")
+    files = {"KAFKA_SSL_KEY_CREDENTIALS": "password", "KAFKA_SSL_KEYSTORE_CREDENTIALS": "password"}
+    for advertised, wanted in (("SASL_SSL://kafka:1", "mounted"), ("EXTERNAL://kafka:1", "given")):
+        settings = texts(tmp_path, **files, KAFKA_SSL_KEY_PASSWORD="given", KAFKA_ADVERTISED_LISTENERS=advertised)
+        assert (settings["ssl.key.password"], settings["ssl.keystore.password"]) == (wanted, "mounted")
+
+
+def test_a_listeners_setting_comes_before_its_jaas_section_and_that_before_the_common_section(tmp_path: Path) -> None:
+    sections = 'KafkaServer { a.PlainLoginModule required user_all="${a:\\"}"; };'
+    sections += (
+        "b.KafkaServer { a.ScramLoginModule required username=node password=p; a.PlainLoginModule required user_b=2; };"
+    )
+    settings = checked(
+        tmp_path,
+        KAFKA_OPTS=f"-Djava.security.auth.login.config=={mount(tmp_path, 'jaas.conf', sections)}",
+        KAFKA_LISTENERS="A://127.0.0.1:1,B://127.0.0.1:2,C://127.0.0.1:3",
+        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="A:SASL_PLAINTEXT, B:SASL_PLAINTEXT, C:SASL_PLAINTEXT",
+        KAFKA_SASL_ENABLED_MECHANISMS="PLAIN",
+        KAFKA_LISTENER_NAME_C_PLAIN_SASL_JAAS_CONFIG="a.PlainLoginModule required user_c=3;",
+    )
+    modules = [ListenerSettings(settings, listener).login_module("PLAIN") for listener in settings.listeners]
+    assert modules == [{"user_all": '${a:"}'}, {"username": "node", "password": "p", "user_b": "2"}, {"user_c": "3"}]
+
+
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        ("KafkaServer { com.example.Ldap required password=s3cret; };", "Ldap"),
+        ("Client { a.B required; };", "KafkaServer"),
+    ],
+)
+def test_a_jaas_file_without_a_known_module_is_refused(tmp_path: Path, text: str, named: str) -> None:
+    message = refusal(tmp_path, **SASL, KAFKA_OPTS=f"-Djava.security.auth.login.config={mount(tmp_path, 'jaas', text)}")
+    assert named in message
+    assert "s3cret" not in message
+
+
+def test_a_volume_is_formatted_once_and_only_for_its_own_cluster(tmp_path: Path) -> None:
+    assert len(format_if_new(container(tmp_path, CLUSTER_ID="first"))) == 1
+    assert format_if_new(container(tmp_path, CLUSTER_ID="first")) == []
+    assert "CLUSTER_ID=first" in refusal(tmp_path)
+
+
+@pytest.mark.parametrize(("server", "founds"), [("127.0.0.1:9093", True), ("127.0.0.1:9094", False)])
+def test_only_the_bootstrap_server_itself_becomes_the_first_voter(tmp_path: Path, server: str, founds: bool) -> None:
+    format_if_new(container(tmp_path, **CONTROLLER, KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=server))
+    assert (tmp_path / "tmp/kafka-logs/__cluster_metadata-0").exists() == founds
+
+
+@pytest.mark.parametrize("words", [["1"], ["--config", "a"], ["--detach"], ["--data", "a"], ["--engine", "apache"]])
+def test_from_env_excludes_other_ways_to_start(tmp_path: Path, words: list[str]) -> None:
+    result = run_command(
+        "node", "start", "--from-env", *words, env={ROOT_VARIABLE: str(tmp_path), "HOME": str(tmp_path)}
+    )
+    assert (result.code, "--from-env" in result.err) == (2, True)
+
+
+def test_no_variable_is_read_without_from_env(tmp_path: Path) -> None:
+    config = mount(tmp_path, "server.properties", f"log.dirs={tmp_path}/data")
+    result = run_command("node", "start", "--config", str(config), env={"KAFKA_NODE_ID": "1", "HOME": str(tmp_path)})
+    assert (result.code, "node.id" in result.err) == (2, True)
