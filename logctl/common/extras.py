@@ -5,10 +5,13 @@ logctl itself is in no package index, so the command names only the missing pack
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Mapping
 
 from logctl.common.errors import UsageError
+
+_IN_CHECKOUT = "  # in logctl's source checkout; then use the logctl that this makes"
 
 
 def require_packages(purpose: str, packages: Mapping[str, str]) -> None:
@@ -30,13 +33,18 @@ def _is_installed(module: str) -> bool:
 
 
 def install_command(*packages: str) -> str:
-    """The shell's line that installs the packages for the Python that runs this process."""
+    """The shell's line that adds the packages to logctl, in the way in which logctl was installed."""
     import shlex
     import shutil
+    import sysconfig
     from importlib.util import find_spec
     from pathlib import Path
 
-    environment = Path(sys.prefix)
+    packages, environment = tuple(map(_with_upper_bound, packages)), Path(sys.prefix)
+    if _is_executable():
+        return shlex.join(["packaging/executable", "dist/logctl", *packages]) + _IN_CHECKOUT
+    if sys.prefix == sys.base_prefix and Path(sysconfig.get_path("stdlib"), "EXTERNALLY-MANAGED").exists():
+        return f"python3 -m venv .venv && {shlex.join(['.venv/bin/pip', 'install', '.[all]', *packages])}{_IN_CHECKOUT}"
     if (environment / "pipx_metadata.json").exists():
         return shlex.join(["pipx", "inject", environment.name, *packages])
     if find_spec("pip") is not None:
@@ -44,3 +52,23 @@ def install_command(*packages: str) -> str:
     if shutil.which("uv") is not None:
         return shlex.join(["uv", "pip", "install", "--python", sys.executable, *packages])
     return shlex.join(["pip", "--python", sys.executable, "install", *packages])
+
+
+def _is_executable() -> bool:
+    """Whether this module is from the single-file executable, which unpacks itself into NAME_HASH/site-packages. The
+    path also holds in the nodes and services that the executable starts."""
+    import re
+
+    return re.search(r"_[0-9a-f]{64}/site-packages/logctl/", os.path.abspath(__file__)) is not None
+
+
+def _with_upper_bound(package: str) -> str:
+    """The package with logctl's requirement, if its newest release may be too new."""
+    import re
+    from importlib.metadata import PackageNotFoundError, requires
+
+    try:
+        requirements = [line.partition(";")[0].strip() for line in requires("logctl") or ()]
+    except PackageNotFoundError:
+        return package
+    return next((line for line in requirements if re.match(rf"{re.escape(package)}(>[^<]*)?<", line)), package)

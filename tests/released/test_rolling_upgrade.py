@@ -1,5 +1,6 @@
 """A running cluster of the last release is upgraded one node at a time, while clients work."""
 
+import json
 import stat
 
 import pytest
@@ -7,6 +8,7 @@ from released.archives import released_program
 from support.clients.steady_load import steady_load
 from support.clusters.data_folder import data_folder
 
+from logctl.common.build import this_build
 from logctl.engine.config.authorizer_settings import STANDARD
 
 RELEASE = "fc9c3c0"
@@ -17,6 +19,15 @@ pytestmark = [pytest.mark.integration, pytest.mark.timeout(300), pytest.mark.xdi
 def released(tmp_path_factory):
     """The environment in which `python -m logctl` is the released version."""
     return released_program(RELEASE, tmp_path_factory.mktemp("released"))
+
+
+def check_builds(folder, upgraded, count):
+    """Each node is listed with its build, and the upgrade in progress does not spoil the health."""
+    nodes = json.loads(folder.admin("node", "list", "-o", "json").out)["nodes"]
+    versions = {node["id"]: node["build"]["version"] for node in nodes}
+    assert versions == {node: this_build().version if node in upgraded else "0.1.0" for node in range(1, count + 1)}
+    health = folder.admin("cluster", "health", "mixed-builds", "-o", "json").out
+    assert ("0.1.0 (commit unknown)" in health) == (len(upgraded) < count)
 
 
 def upgrade(folder, node_ids, login=None):
@@ -30,6 +41,7 @@ def upgrade(folder, node_ids, login=None):
             folder.manage("node", "stop", node_id)
             folder.manage("node", "start", node_id, "--detach")
             folder.wait_in_sync()
+            check_builds(folder, node_ids[: node_ids.index(node_id) + 1], count)
             folder.admin("partition", "elect", "--preferred", "--all", "-y")
             for partition in range(count):
                 folder.admin("record", "produce", "everywhere", "--partition", partition, stdin=b"x\n")

@@ -1,0 +1,36 @@
+"""The advice for a missing package fits the way in which logctl was installed."""
+
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from logctl.common import extras
+
+
+def words(*packages: str) -> list[str]:
+    return shlex.split(extras.install_command(*packages), comments=True)
+
+
+def test_the_executable_is_built_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(extras, "__file__", f"/cache/logctl_{'a' * 64}/site-packages/logctl/common/extras.py")
+    assert words("gssapi") == ["packaging/executable", "dist/logctl", "gssapi"]
+
+
+def test_pip_is_not_advised_for_the_python_of_a_distribution(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    (tmp_path / "EXTERNALLY-MANAGED").touch()
+    monkeypatch.setattr(sys, "prefix", sys.base_prefix)
+    monkeypatch.setattr("sysconfig.get_path", lambda name: str(tmp_path))
+    assert words("gssapi")[:3] == ["python3", "-m", "venv"]
+
+
+def test_pipx_gets_a_release_that_logctl_supports(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    (tmp_path / "pipx_metadata.json").touch()
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
+    *command, capped, free = words("sqlglot", "nanoarrow")
+    assert (command, capped.partition("<")[:2], free) == (
+        ["pipx", "inject", tmp_path.name],
+        ("sqlglot", "<"),
+        "nanoarrow",
+    )
