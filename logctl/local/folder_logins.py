@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed
-from logctl.common.metrics_listener import METRICS_USER
+from logctl.common.metrics_listener import METRICS_USER, parse_address
 from logctl.local import known_folders
 from logctl.local.local_nodes import write_private
 from logctl.local.secured_folder import ADMIN
+from logctl.security.exposure import is_loopback
 from logctl.security.secret_sources import from_file, password_in
 from logctl.security.secrets import Secret
 
@@ -39,6 +40,11 @@ def login_file(folder: Path, kind: str) -> Path:
 
 def registry_properties(folder: Path) -> Path:
     return password_file(folder, "registry").with_suffix(".properties")
+
+
+def lacks_password(folder: Path) -> bool:
+    """Whether `make_logins` would generate a password, which no running service knows."""
+    return not all(password_file(folder, kind).exists() for kind in _USERS)
 
 
 def make_logins(folder: Path) -> None:
@@ -76,10 +82,15 @@ def local_service_login(kind: str, urls: Collection[str]) -> Secret | None:
     return _login(Path(folder), kind)
 
 
-def node_metrics_login(cluster_id: str | None, address: str) -> Secret | None:
-    """Return the stored login if a running node of this user serves its metrics at HOST:PORT. Raises UsageError."""
-    for node in known_folders.nodes_of_cluster(cluster_id).values():
-        if node.metrics_address == address and has_logins(folder := Path(node.log_dir).parent):
+def node_metrics_login(cluster_id: str | None, host: str, port: int) -> Secret | None:
+    """Return the stored login if a running node of this user serves its metrics at that loopback address. Raises
+    UsageError."""
+    for node in known_folders.nodes_of_cluster(cluster_id).values() if is_loopback(host) else ():
+        is_at_address = node.metrics_address and parse_address(node.metrics_address) in (
+            (host, port),
+            ("0.0.0.0", port),
+        )
+        if is_at_address and has_logins(folder := Path(node.log_dir).parent):
             return _login(folder, METRICS)
     return None
 

@@ -110,7 +110,7 @@ def metrics_address(listener: str, broker_host: str) -> tuple[str, int] | None:
 
 def _scrape(host: str, port: int, cluster_id: str | None = None) -> Counters:
     """Return the counters that are not 0. Raises OSError, HTTPException and LogctlError."""
-    login = node_metrics_login(cluster_id, f"{host}:{port}")
+    login = node_metrics_login(cluster_id, host, port)
     with closing(HTTPConnection(host, port, _PATIENCE_S)) as connection:
         connection.request("GET", "/metrics", headers=basic_authorization(login.reveal()) if login else {})
         text = connection.getresponse().read(_RESPONSE_BYTES_MAX)

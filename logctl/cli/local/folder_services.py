@@ -24,7 +24,7 @@ from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
 from logctl.local import lifecycle, local_nodes
-from logctl.local.folder_logins import has_logins, publish_registry
+from logctl.local.folder_logins import has_logins, lacks_password, publish_registry
 from logctl.local.metrics_ports import stored_metrics_address
 from logctl.local.secured_folder import admin_properties, is_secured
 from logctl.local.start_flags import SERVICES_FILE, StartFlags
@@ -49,7 +49,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
     from logctl.admin.nodes.local_start import bring_folder_up
 
     wanted = parse_services(_remembered(folder) if given is None else given)
-    is_first_login = logins and not has_logins(folder)
+    has_new_password = lacks_password(folder)
     if logins := logins or has_logins(folder):
         service_logins.check_logins(folder, wanted, secure=secure)
         flags = service_logins.with_logins(folder, flags)
@@ -71,7 +71,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
         atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
-        ports = _stop_open_services(folder, wanted, every=is_first_login) if logins else {}
+        ports = _stop_open_services(folder, wanted, every=has_new_password) if logins else {}
         _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
         if logins:
             service_logins.announce_logins(folder)
@@ -215,8 +215,8 @@ def _announce_access(folder: Path, service: LocalService, *, is_new: bool) -> No
             "acts as the user admin, and needs no login from users of this machine: "
             "any local user can reach the cluster through the service"
         )
-    remedy = "`logctl up --service-logins` " + ("refuses Flink" if service.kind == "flink" else "adds a login")
-    warn(f"the {service.name} service {risk}; {remedy}")
+    effect = "refuses Flink, which has no login" if service.kind == "flink" else "adds a login"
+    warn(f"the {service.name} service {risk}; `logctl up{local_nodes.data_flag(folder)} --service-logins` {effect}")
 
 
 def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool) -> list[str]:

@@ -106,7 +106,8 @@ ServiceLogins = Annotated[
         "--service-logins",
         help="With --secure, or for a secured data folder: the registry, Connect and all metrics endpoints require "
         "generated logins, which the context stores. Services that run are restarted. Flink has no login, and is "
-        "refused. The data folder remembers this option.",
+        "refused. The data folder remembers this option; to undo it, stop the nodes, delete DATA/logins, and start "
+        "with --unset metrics.password.file.",
     ),
 ]
 Insecure = Annotated[

@@ -11,7 +11,9 @@ from support.clusters.services import PATIENT, log_of, logctl, service_named
 from support.command_runner import run_command
 
 from logctl.admin.contexts import contexts
+from logctl.common.metrics_listener import parse_address
 from logctl.local import local_nodes
+from logctl.local.folder_logins import node_metrics_login
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -43,6 +45,10 @@ def test_logins_are_added_to_running_services_and_remembered(folder: Path, tmp_p
     login = f"{scrape_login['username']}:{Path(scrape_login['password_file']).read_text()}"
     for owner in (*local_nodes.nodes_in(folder), service_named("registry"), service_named("metrics")):
         assert [status_of(owner.metrics_url, given) for given in (None, login)] == [401, 200]
+    (node,) = local_nodes.nodes_in(folder)
+    host, port = parse_address(node.metrics_address)
+    assert node_metrics_login(node.cluster_id, host, port).reveal() == login
+    assert node_metrics_login(node.cluster_id, host, port + 1) is None
 
     assert {path.stat().st_mode & 0o777 for path in (folder / "logins").iterdir()} == {0o600}
     shown = added + restarted + log_of("registry") + log_of("metrics") + (folder / "node-1.log").read_text()
