@@ -5,16 +5,11 @@ from __future__ import annotations
 
 import re
 import shlex
-from functools import cache
 from pathlib import Path
-from typing import Any
 
 import pytest
-import typer
+from support.command_parser import parse
 from support.generators.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
-
-from logctl.admin.command_nesting import unnested
-from logctl.cli.main import whole
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/apache-scripts.md").read_text(encoding="utf-8")
 SECTIONS = {
@@ -25,11 +20,6 @@ SECTIONS = {
 }
 SPANS = [span.replace(r"\|", "|") for line in PAGE.splitlines() for span in re.findall(r"`([^`]*)`", line)]
 LINES = sorted({span for span in SPANS if re.search(r"\blogctl ", span)})
-
-
-@cache
-def app() -> Any:
-    return typer.main.get_command(whole())
 
 
 def test_every_script_has_its_section() -> None:
@@ -56,23 +46,6 @@ def test_every_line_can_be_said(line: str) -> None:
     words = shlex.split(line.rpartition("|")[2])
     assert words[0] == "logctl"
     parse(words[1:])
-
-
-def parse(words: list[str]) -> None:
-    """Raises what Typer raises when the words are none of logctl's."""
-    command, context, words = app(), None, unnested(words)
-    if words in (["--version"], ["--help"]):
-        return
-    while True:
-        asks_for_help = "--help" in words and not hasattr(command, "commands")
-        context = command.make_context(
-            command.name, [] if asks_for_help else list(words), parent=context, resilient_parsing=asks_for_help
-        )
-        if not hasattr(command, "commands"):
-            return
-        name, *words = words
-        assert name in command.commands, f"{context.command_path} has no {name}"
-        command = command.commands[name]
 
 
 def test_what_cannot_be_said_is_found() -> None:
