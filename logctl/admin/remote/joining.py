@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import suppress
 from typing import Any, Final
 
@@ -34,8 +34,10 @@ def has_listening_server(cluster: Cluster) -> bool:
     """Whether a bootstrap address accepts connections. All are tried at once: a lost machine does not refuse."""
     cluster.client.add_fallback()
     addresses = cluster.client.bootstrap
-    with ThreadPoolExecutor(len(addresses) or 1) as pool:
-        return any(pool.map(lambda address: is_listening(*address), addresses))
+    pool = ThreadPoolExecutor(len(addresses) or 1)
+    attempts = [pool.submit(is_listening, *address) for address in addresses]
+    pool.shutdown(wait=False)
+    return any(attempt.result() for attempt in as_completed(attempts))
 
 
 def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str, Any]) -> bool:

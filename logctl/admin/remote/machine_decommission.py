@@ -6,7 +6,8 @@
     broker.forget
     node-settings.edit                               the other machines learn the new voters
 
-A machine that cannot be reached keeps its steps. They come last if its broker is down, fail, and so name what is left.
+A machine that cannot be reached keeps its steps. They fail, and so name what is left; a broker that is down is
+unregistered all the same.
 """
 
 from __future__ import annotations
@@ -65,6 +66,7 @@ class MachineDecommission(NamedTuple):
         return wants._replace(resources=(*wants.resources, unit_of(self.host.name)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        snapshot = _with_present_roles(snapshot, self.site)
         plan, state = self.operation.plan(snapshot), snapshot.states[unit_of(self.host.name)] or {}
         is_running = self.host.node_id in snapshot.brokers
         moves = [step for step in plan.steps if step.action not in ("voter.add", "voter.remove", "broker.forget")]
@@ -73,9 +75,9 @@ class MachineDecommission(NamedTuple):
         promotion, machine = self._promotion(snapshot, is_running), self._machine_steps(state)
         # The spare can restart while the node still serves, or else once the node's replicas have been replaced.
         steps = [*promotion.steps, *moves] if is_running else [*moves, *promotion.steps]
-        steps += (
-            [*votes, *forget, *machine] if "unreachable" in state and not is_running else [*votes, *machine, *forget]
-        )
+        if "unreachable" in state and not is_running:  # only a safe step is begun after the machine's steps failed
+            forget = [step._replace(risk=Risk.SAFE) for step in forget]
+        steps += [*votes, *machine, *forget]
         if not steps:
             note = f"node {self.host.node_id} is not in the cluster, and {self.host.name} has no node in use"
             return plan._replace(notes=(note,))
@@ -136,12 +138,23 @@ class MachineDecommission(NamedTuple):
             yield from (f"{warning}; {advice}" for warning in tolerance(len(voters) - 1))
 
 
+def _with_present_roles(snapshot: Snapshot, site: QuorumSite) -> Snapshot:
+    """Return the snapshot without controller listeners for machines that lack the role: the quorum's leader still
+    reports the listener of a former voter that was installed again as a broker."""
+    if not (quorum := snapshot.states.get(QUORUM)):
+        return snapshot
+    installed = site.found.installed().items()
+    brokers = {site.hosts[name].node_id for name, settings in installed if "controller" not in roles_in(settings)}
+    observers = [{**node, "listeners": []} if node["node_id"] in brokers else node for node in quorum["observers"]]
+    return snapshot._replace(states={**snapshot.states, QUORUM: {**quorum, "observers": observers}})
+
+
 def _spares(session: Session, site: QuorumSite, leaving: RemoteHost) -> list[str]:
     """Return the running machines whose roles allow a vote, if an even number of voters would be left and no observer
     can vote as it is."""
     if site.voters is None or leaving.node_id not in site.voters or len(site.voters) % 2 == 0 or len(site.voters) == 1:
         return []
-    snapshot = observe(session, SnapshotRequest(resources=(QUORUM,)))
+    snapshot = _with_present_roles(observe(session, SnapshotRequest(resources=(QUORUM,))), site)
     quorum = snapshot.states[QUORUM] or {}
     if successor(quorum, int(leaving.node_id or 0), snapshot.brokers) is not None:
         return []

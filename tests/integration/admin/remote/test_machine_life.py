@@ -81,6 +81,7 @@ def test_a_voter_is_replaced_by_a_spare_machine_and_installed_again(site: SshSit
     wait_until(lambda: site.install("k1", "k2", "--dry-run").code == 0, "the quorum to miss node 1", 60)
     assert site.install("k1", "k2", "-y").code == 0
     assert [site.settings(name)[BOOTSTRAP_SERVERS] for name in ("k1", "k2")] == [voters] * 2
+    assert "restart node 1 on k1" in succeeds("node", "decommission", "2", "--drain", "--dry-run").out
 
     site.kill("k1")
     site.nodes["k1"]["port"] = free_port()
