@@ -11,7 +11,8 @@ leaves alone what is done. It ends when the new process listens (`first_start.py
 here: it uses the new files from its next start on.
 
 Settings and unit are generated only where the machine has none. Existing files are edited, and the plan holds only the
-edits, because an operator may have written passwords into the files. Replaced files stay on the machine for `audit
+edits, because an operator may have written passwords into the files. The executable of an installed node is no part
+of the change, so that neither the step nor its undo replaces it. Replaced files stay on the machine for `audit
 undo`. Undoing a first installation stops the service and removes the files (`removal.py` has the checks); data is
 never removed.
 
@@ -97,10 +98,11 @@ class _PlannedFile(NamedTuple):
 
 
 class InstallNodes(NamedTuple):
-    """A resolved request. `summary` and `warnings` are about the cluster as a whole."""
+    """A resolved request. `executables`: for the machines that need one, by name. `summary` and `warnings` are about
+    the cluster as a whole."""
 
     nodes: tuple[PlannedNode, ...]
-    executable: LogctlExecutable
+    executables: Mapping[str, LogctlExecutable]
     security: SiteSecurity
     run_as: str | None
     kafka_home: str | None
@@ -134,9 +136,11 @@ class InstallNodes(NamedTuple):
     def _machine(self, node: PlannedNode, seen: Mapping[str, Any]) -> tuple[Change, Step]:
         """Raises OperationFailed for a machine that cannot run the executable."""
         host, machine = node.host, node.machine
-        self.executable.check_runs_on(host.name, seen["suffix"])
+        after = {"service": "active"}
+        if executable := self.executables.get(host.name):
+            executable.check_runs_on(host.name, seen["suffix"])
+            after["executable"] = executable.digest
         settings, unit = _settings_file(node), self._unit_file(node, seen["python"])
-        after = {"executable": self.executable.digest, "service": "active"}
         for key, file, text in (("settings", settings, machine.settings_text), ("unit", unit, machine.unit_text)):
             if seen[key] != (None if text is None else digest_of(file_bytes(text))):
                 raise StalePlan(
@@ -148,7 +152,7 @@ class InstallNodes(NamedTuple):
             if name in _NEED_A_STOP and seen["service"] == "active":
                 hint = f"stop the node first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
                 raise OperationFailed(f"setting `{name}` cannot be changed while the node on {host.name} runs", hint)
-        before = {key: seen[key] for key in _DECIDED}
+        before = {key: seen[key] for key in _DECIDED if key in after}
         step = self._step(node, before, settings, unit, seen["python"])
         return Change(Resource(KIND, host.name), before, after), step
 
@@ -182,13 +186,11 @@ class InstallNodes(NamedTuple):
         host, edited = node.host, [file for file in (settings, unit) if file.edits]
         flags, directories = self._flags(node), directories_in(node.settings)
         has_own_settings = flags.engine == "logctl" or flags.translate
-        previous = before if any(before[key] for key in FILES) else None
+        previous = before if any(before.get(key) for key in FILES) else None
         run_as = unit_entries(unit.text).get("User", "root")
         handover = _handover(node, unit, run_as)
         arguments: InstallArguments = {
             "node": host.name,
-            "source": self.executable.path,
-            "digest": self.executable.digest,
             "files": {file.path: file.text for file in (settings, unit) if file.present is None},
             "edits": {file.path: file.edits for file in edited},
             "differences": {file.path: list(difference(file.present or {}, file.edits)) for file in edited},
@@ -206,8 +208,11 @@ class InstallNodes(NamedTuple):
             "has_admin": node.has_admin,
             "awaited": node.awaited,
         }
-        sentence = f"install {places_of(host).executable} ({size_text(self.executable.size)}) and {host.service}"
-        sentence += f" on {host.name}"
+        sentence = f"update the settings and {host.service} on {host.name}"
+        if executable := self.executables.get(host.name):
+            arguments["source"], arguments["digest"] = executable.path, executable.digest
+            copied = f"{places_of(host).executable} ({executable.build}, {size_text(executable.size)})"
+            sentence = f"install {copied} and {host.service} on {host.name}"
         if node.needs_certificate:
             hosts = host_names(host, node.settings)
             arguments["certificate"] = {"hosts": hosts, "ca": self.security.own_ca}
@@ -308,7 +313,7 @@ def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mappin
         sentence = f"stop {host.service} on {host.name}, and uninstall the node, keeping its log directories"
         return Undo("machine.uninstall", sentence, UninstallArguments(node=host.name), Risk.DISRUPTIVE)
     service = "without restarting" if previous["service"] == "active" else "and stop"
-    files = f"the executable, settings and systemd unit that {host.name} had before the installation"
+    files = f"the files that {host.name} had before the installation"
     sentence = f"restore {files}, {service} {host.service}"
     arguments: RestoreArguments = {"node": host.name, "previous": previous, "handover": handover}
     return Undo("machine.restore", sentence, arguments, Risk.DISRUPTIVE)

@@ -16,6 +16,7 @@ from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.voters import tolerance
 from logctl.admin.remote.executable import executable_at
+from logctl.admin.remote.executable_choice import choose_executable
 from logctl.admin.remote.formatting import formatting_of, with_loss
 from logctl.admin.remote.install import InstallNodes, PlannedNode
 from logctl.admin.remote.joining import has_listening_server
@@ -81,13 +82,14 @@ class InstallRequest(NamedTuple):
         chosen = [hosts[name] for name in select(hosts, self.nodes)]
         members = [host for host in hosts.values() if host.node_id is not None]
         _refuse_incomplete(chosen, members, context)
-        given, executable = self._given(), executable_at(self.executable)
+        given, executable = self._given(), None if self.executable is None else executable_at(self.executable)
         site = _Site(self, session, chosen, members, given)
         nodes = site.with_losses(site.with_first_start(site.with_present_voters(tuple(map(site.node, chosen)))))
+        with machines_of(session) as machines:
+            choice = choose_executable(machines, chosen, site.machines, executable)
         session.deadline.renew()
-        operation = InstallNodes(
-            nodes, executable, site.security, self.run_as, self.kafka_home, tuple(site.summary()), site.warnings(nodes)
-        )
+        summary, warnings = tuple(site.summary()), (*choice.warnings, *site.warnings(nodes))
+        operation = InstallNodes(nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings)
         if any(node.vote_listener for node in nodes):
             return SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))
         return operation
@@ -163,6 +165,11 @@ class _Site:
         self._membership = self._find_membership()
         if own_ca is not None or any(map(self._needs_certificate, chosen)):
             self._check_authority()
+
+    @property
+    def machines(self) -> Mapping[str, MachineSurvey]:
+        """The machines that were read."""
+        return self._found.machines
 
     def _survey(self) -> SiteSurvey:
         directories = directories_in(self._given)

@@ -178,8 +178,8 @@ class RestoreArguments(TypedDict):
 class InstallArguments(RestoreArguments):
     """`install.py` explains the values. Plans of earlier releases lack the optional keys."""
 
-    source: str
-    digest: str
+    source: NotRequired[str]  # with `digest`: only for a machine that needs an executable
+    digest: NotRequired[str]
     files: dict[str, str]
     python: str
     run_as: str
@@ -264,8 +264,9 @@ def run_script(nodes: RemoteNodes, host: RemoteHost, script: str, words: Sequenc
 
 def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | RunningAction:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
-    name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
-    if digest_of(data) != arguments["digest"]:
+    name = str(arguments["node"])
+    data = read_file(arguments["source"], ARTIFACT_MAX_BYTES) if "source" in arguments else None
+    if data is not None and digest_of(data) != arguments["digest"]:
         raise StalePlan(
             f"the executable {arguments['source']} has changed since the installation was planned",
             f"run `logctl node install` again to install the changed executable {arguments['source']}",
@@ -273,7 +274,7 @@ def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcome
     return {} if dry else _install(session, name, data, arguments)
 
 
-def _install(session: Session, name: str, data: bytes, arguments: InstallArguments) -> RunningAction:
+def _install(session: Session, name: str, data: bytes | None, arguments: InstallArguments) -> RunningAction:
     with machines_of(session) as nodes:
         host, previous = nodes.hosts[name], arguments.get("previous")
         if formatted := arguments.get("formatted"):
@@ -286,7 +287,9 @@ def _install(session: Session, name: str, data: bytes, arguments: InstallArgumen
             _set_up_user(nodes, host, arguments)
             if "certificate" in arguments:
                 _write_stores(nodes, host, arguments)
-            yield from _write_files(nodes, host, data, arguments, session.deadline)
+            if data is not None:
+                yield from _write_executable(nodes, host, data, arguments, session.deadline)
+            _write_files(nodes, host, arguments, session.deadline)
             _set_up(nodes, host, arguments)
         except OperationFailed as error:
             _roll_back(nodes, host, arguments, error)
@@ -316,7 +319,7 @@ def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments
 
 
 def _restored_text(name: str) -> str:
-    return f"logctl restored the executable, settings and systemd unit that {name} had before the installation"
+    return f"logctl restored the files that {name} had before the installation"
 
 
 def _awaited_result(session: Session, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> str:
@@ -386,7 +389,7 @@ def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -
     run_script(nodes, host, script, words, "the node could not be set up")
 
 
-def _write_files(
+def _write_executable(
     nodes: RemoteNodes, host: RemoteHost, data: bytes, arguments: InstallArguments, deadline: Deadline
 ) -> Generator[Event, None, None]:
     name, places, sudo = host.name, places_of(host), host.sudo
@@ -397,6 +400,10 @@ def _write_files(
             yield Progressed("file", 0, 1, event.done_bytes, event.total_bytes)
         elif isinstance(event, RemoteFailed):
             raise event.error
+
+
+def _write_files(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, deadline: Deadline) -> None:
+    name, places, sudo = host.name, places_of(host), host.sudo
     texts = dict(arguments["files"])
     for path, edits in arguments.get("edits", {}).items():
         text = node_texts(nodes, host, deadline)[path]
@@ -420,7 +427,7 @@ def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: RestoreArguments) 
     previous = arguments["previous"] or {}
     stop = "" if previous["service"] == "active" else "stop" if previous["unit"] else "disable --now"
     words = [host.service, stop, *_kept_files(host, previous)]
-    failure = "the node's previous executable, settings file and systemd unit could not be restored"
+    failure = "the node's previous files could not be restored"
     run_script(nodes, host, _RESTORE, words, failure)
     if handover := arguments.get("handover"):
         _hand_over(nodes, host, handover["to"], handover["from"], handover["paths"])
@@ -428,7 +435,8 @@ def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: RestoreArguments) 
 
 def _kept_files(host: RemoteHost, digests: Mapping[str, Any]) -> list[str]:
     places = places_of(host)
-    return [places.previous, *(word for key in FILES for word in (getattr(places, key), digests[key] or ""))]
+    keys = [key for key in FILES if key in digests]
+    return [places.previous, *(word for key in keys for word in (getattr(places, key), digests[key] or ""))]
 
 
 def uninstall(session: Session, arguments: UninstallArguments, dry: bool) -> Outcomes:

@@ -17,10 +17,10 @@ from support.command_runner import run_command
 from support.killed_commands import Kill, KillableCommands
 from support.ports import free_port
 
-from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.contexts import path
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.file_edits import edit_settings, settings_in
 from logctl.admin.remote.node_files import EngineFlags, unit_text
 
@@ -118,7 +118,9 @@ def files_of(machine: Machine) -> dict[str, bytes]:
     return {file.name: file.read_bytes() for file in machine.home.iterdir() if file.is_file()}
 
 
-def test_a_running_node_is_upgraded_and_keeps_its_settings(server: SshServer, machine: Machine, tmp_path: Path) -> None:
+def test_an_installed_node_keeps_its_executable_and_settings(
+    server: SshServer, machine: Machine, tmp_path: Path
+) -> None:
     assert run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60").code == 0
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
     settings, unit = machine.home / "logctl.properties", machine.home / "logctl.service"
@@ -128,28 +130,30 @@ def test_a_running_node_is_upgraded_and_keeps_its_settings(server: SshServer, ma
     unit.write_text(unit.read_text().replace("RestartSec=2", "RestartSec=9"))
     before = files_of(machine)
     newer = executable(tmp_path / "newer", "new.py")
-    upgrade = "node", "install", "kafka-1", "--executable", str(newer), "--timeout", "60"
+    install = "node", "install", "kafka-1", "--timeout", "60"
 
-    done = run_command(*upgrade)
-    assert done.code == 0, done.err
-    assert files_of(machine) == {**before, "logctl": newer.read_bytes()}
+    done = run_command(*install, "--executable", str(newer))
+    assert (done.code, digest_of(newer.read_bytes()) in done.err, "node upgrade" in done.err) == (0, True, True)
+    assert files_of(machine) == before
 
     unset = "--unset", "log.retention.hours", "--unset", "ssl.key.password", "--unset", "log.flush.policy"
-    preview = run_command(*upgrade, *unset, "--dry-run").out
+    preview = run_command(*install, *unset, "--dry-run").out
     assert "- log.retention.hours=-1\n    - ssl.key.password=(not shown)\n" in preview
-    assert run_command(*upgrade, *unset).code == 5
-    assert run_command(*upgrade, *unset, "-y").code == 0
+    assert run_command(*install, *unset).code == 5
+    assert run_command(*install, *unset, "-y").code == 0
     assert settings.read_bytes() == before[settings.name].replace(by_hand, b"# f\xfcr immer\n")
     assert settings.stat().st_mode & 0o777 == 0o600
     assert "open sesame" not in Journal().path.read_text()
 
-    for plan in reversed(read_history(Journal()).records[1:]):
-        undone = run_command("audit", "undo", plan.plan_id, "-y", "--timeout", "60")
-        assert undone.code == 0, undone.err
-    assert files_of(machine) == before
+    before["logctl"] = newer.read_bytes()
+    (machine.home / "logctl").write_bytes(before["logctl"])  # as `node install` of earlier releases did
+    pending = run_command("node", "diff", "--exit-code", "-o", "json")
+    assert (pending.code, pending.json["builds"][0]["needs_restart"]) == (3, True)
+    undone = run_command("audit", "undo", "last", "-y", "--timeout", "60")
+    assert (undone.code, files_of(machine)) == (0, before), undone.err
 
     server.program("runuser", 'printf "error: no space left\\nhint: free some\\n" >&2; exit 1')
-    assert "could not be set up: error: no space left" in run_command(*upgrade).err
+    assert "new settings: error: no space left" in run_command(*install, *unset, "-y").err
     assert files_of(machine) == before
 
 
@@ -165,8 +169,16 @@ def test_an_upgrade_restarts_the_node_and_can_be_undone(machine: Machine, tmp_pa
     assert files_of(machine) == {**before, "logctl": newer.read_bytes()}
     assert pid.read_text() != first_pid
     assert "already run the requested version" in run_command(*upgrade, str(newer)).err
+    (unpacked := machine.home / "cache" / "logctl_0123abcd" / "site-packages").mkdir(parents=True)
     undone = run_command("audit", "undo", "last", "-y")
-    assert (undone.code, files_of(machine)) == (0, before), undone.err
+    assert (undone.code, files_of(machine), unpacked.parent.exists()) == (0, before, False), undone.err
+    assert "already run the previous build" in run_command("node", "upgrade", "--rolling", "--previous").err
+
+    features = "site-packages/logctl/engine/controller/versions.py"
+    with zipfile.ZipFile(older := executable(tmp_path / "older"), "a") as archive:
+        archive.writestr(features, 'NEWEST = 8\nSUPPORTED_FEATURES = {"metadata.version": (7, NEWEST)}\n')
+    refused = run_command(*upgrade, str(older))
+    assert (refused.code, "cannot read" in refused.err, files_of(machine)) == (5, True, before), refused.err
 
     with zipfile.ZipFile(broken := tmp_path / "broken", "w") as archive:
         archive.writestr("__main__.py", "raise SystemExit(1)")

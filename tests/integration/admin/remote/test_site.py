@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 import yaml
 from support.clusters.ssh_server import SshServer
-from support.clusters.ssh_site import CLUSTER, SshSite
+from support.clusters.ssh_site import CLUSTER, SshSite, executable
 from support.command_runner import run_command
 from support.manual import Shell, blocks
 from support.waiting import wait_until
@@ -22,6 +22,7 @@ from support.waiting import wait_until
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.contexts import path
+from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.security import authority
 
@@ -135,6 +136,35 @@ def test_the_guide_prints_what_it_shows(site: SshSite) -> None:
     shell.environment["XDG_CONFIG_HOME"] = str(path().parents[1])
     shell.follow(page)
     assert "RemoteDone(" in shell.run(shlex.join([sys.executable, "-c", texts["python"]])).stdout
+
+
+def test_all_machines_return_to_the_previous_build(site: SshSite) -> None:
+    def builds() -> list[str]:
+        return [row["running_digest"] for row in run_command("node", "diff", "-o", "json").json["builds"]]
+
+    newer = executable(site.folder / "newer", "new.py")
+    old, new = digest_of(Path(site.flags[1]).read_bytes()), digest_of(newer.read_bytes())
+    site.add(1)
+    assert site.install("k1").code == 0
+    back = "node", "upgrade", "--rolling", "--previous", "--blocking", "-y"
+    assert run_command(*back).code == 5
+    site.add(2, roles=["broker"])
+    added = site.install("k2", "--executable", str(newer))
+    assert (added.code, f"[{old}] on k1" in added.err) == (0, True), added.err
+    assert (run_command("node", "diff", "--exit-code").code, builds()) == (3, [old, new])
+
+    upgrade = "node", "upgrade", "--rolling", "--executable", str(newer), "--blocking"
+    preview = run_command(*upgrade, "--dry-run").out
+    assert (old in preview, new in preview) == (True, True)
+    assert run_command(*upgrade, "-y").code == 0
+    undo = run_command("audit", "undo", "last", "--dry-run", "-o", "json").json
+    assert [row["fields"] for row in undo["consequences"] if row["kind"] == "mixed-builds"] == [
+        {"machines": ["k2"], "digest": new}
+    ]
+    for _ in range(2):  # k2 has never had the previous build, and gets it from k1
+        done = run_command(*back)
+        assert (done.code, builds()) == (0, [old, old]), done.err
+    assert run_command("node", "diff", "--exit-code").code == 0
 
 
 def test_a_ca_that_expires_soon_is_named_in_a_warning(site: SshSite, monkeypatch: pytest.MonkeyPatch) -> None:
