@@ -23,6 +23,7 @@ from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.contexts import path
 from logctl.admin.remote.executable import digest_of
+from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.security import authority
 
@@ -81,17 +82,23 @@ def test_a_secured_cluster_is_installed_extended_and_renewed(site: SshSite) -> N
     assert {file.name for file in keystore.parent.iterdir()} == {"ca.pem", keystore.name}
     assert keystore.stat().st_mode & 0o777 == (SiteSecurity(CLUSTER).folder / "ca.key").stat().st_mode & 0o777 == 0o600
 
-    settings = site.settings("k1")
+    settings, first_text = site.settings("k1"), site.file("k1", "properties").read_text()
     site.add(0, roles=["broker", "controller"])  # the inventory alone would make this node the only voter
     second = site.install("k0")
     assert second.code == 0, second.err
     assert "the node on k0 is now a voter" in second.out + second.err
+    voters = site.settings("k0")[BOOTSTRAP_SERVERS]
+    assert voters.split(",")[1:] == [settings[BOOTSTRAP_SERVERS]]
+    settings[BOOTSTRAP_SERVERS] = voters
     assert (site.settings("k1"), site.settings("k0")["ssl.keystore.type"]) == (settings, "PEM")
     assert run_command("node", "diff", "--exit-code").code == 0
 
     create_topic("orders", "0")
     undo_k1, undo_k0 = (("audit", "undo", plan.plan_id) for plan in read_history(Journal()).records[:2])
+    refreshed_text = site.file("k1", "properties").read_text()
+    site.file("k1", "properties").write_text(first_text)  # only files that are as the plan left them are removed
     kept = run_command(*undo_k1, "-y")
+    site.file("k1", "properties").write_text(refreshed_text)
     assert (kept.code, "it has a vote in the quorum" in kept.err, len(site.pids())) == (5, True, 2), kept.err
     assert "logctl node decommission 1 --drain" in kept.err
     wait_until(lambda: "it has 1 replica of 1 topic" in run_command(*undo_k0, "--dry-run").err, "the refusal", 60)

@@ -1,9 +1,13 @@
 """The addresses that an inventory gives a client."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.inventory_addresses import client_addresses
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.cli.shell.command import recorded_target
 from logctl.client.connections import parse_addresses
 
 TWO = ["CONTROLLER://:9093", "INTERNAL://:9094", "INSIDE://:1000", "SSL://0.0.0.0:2000", "OUTSIDE://:3000"]
@@ -25,3 +29,9 @@ def test_each_broker_is_asked_at_the_listener_of_the_context(fields, bootstrap, 
     nodes = {"a": {"node_id": "1"}, "b": {"node_id": "2"}, "c0": {"node_id": "3", "roles": ["controller"]}, "jump": {}}
     context = Context("prod", node_defaults=fields, nodes=nodes)
     assert client_addresses(context, parse_addresses(bootstrap), protocol) == parse_addresses(expected)
+
+
+@pytest.mark.parametrize(("brokers", "expected"), [("b:2,a:1", "a:1,b:2"), ("", "a:1")])
+def test_a_recorded_change_is_continued_at_any_recorded_broker(brokers: str, expected: str) -> None:
+    record = SimpleNamespace(context=None, command_config=None, bootstrap="a:1", brokers=brokers)
+    assert recorded_target(ClusterTarget(), record).bootstrap == expected

@@ -399,7 +399,8 @@ def test_the_command_that_gives_one_more_a_vote_is_named() -> None:
     able = two._replace(observers=(replica(4), replica(3)), addresses=dict.fromkeys((3, 4), "CONTROLLER://host:9"))
     hints = [judge(changed(quorum=quorum), ["quorum-voters"])[0].hint for quorum in (two, able)]
     assert hints == [
-        "start another controller and add it as a voter; for a node run by logctl, use `logctl node join --voter`",
+        "start another controller and add it as a voter: use `logctl node join --voter`, or give a machine of the "
+        "inventory the role controller and run `logctl node install`",
         "run `logctl cluster quorum-add 3 --listener CONTROLLER://host:9` to add a voter",
     ]
 
