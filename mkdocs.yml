@@ -76,6 +76,7 @@ nav:
       - Nodes:
           - reference/nodes.md
           - reference/settings.md
+          - reference/containers.md
           - reference/security.md
           - reference/tiered-storage.md
           - reference/metrics.md

@@ -8,6 +8,7 @@ OpenSSL 3 do it (PBES2). In older stores a certificate is trusted if it has an a
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterator
 from contextlib import suppress
 from hashlib import pbkdf2_hmac
@@ -46,7 +47,9 @@ def read(data: bytes, password: str | None) -> JavaStore:
         bags = list(_bags(data, secret or b""))
         shrouded = [_at(bag, 1) for bag in bags if bag and _at(bag, 0) == _SHROUDED_KEY_BAG]
         keys += [load_der_private_key(key, secret) for key in shrouded[1:]]
-    entries = tuple(_take_entry(key, unused) for key in keys)
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", "Attribute's length")  # keytool's default country is "Unknown"
+        entries = tuple(_take_entry(key, unused) for key in keys)
     if entries and None not in bags:
         trusted = [_at(bag, 1, 0, 1, 0) for bag in bags if bag and _is_trusted(bag)]
     else:
