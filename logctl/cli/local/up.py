@@ -90,6 +90,7 @@ Heap = Annotated[
         help="With --engine apache: heap size of each JVM. Default: the size last used with the data folder, or 1g.",
     ),
 ]
+_Detach = Annotated[bool, typer.Option("--detach", help="Run in the background; return when the node is ready.")]
 Ephemeral = Annotated[
     bool, typer.Option("--ephemeral", help="Keep data in a temporary folder that is deleted when the node stops.")
 ]
@@ -160,9 +161,7 @@ def register(app: typer.Typer) -> None:
 def up(
     data: Data = None,
     port: Port = None,
-    detach: Annotated[
-        bool, typer.Option("--detach", help="Run in the background; return when the node is ready.")
-    ] = False,
+    detach: _Detach = False,
     settings: Settings = None,
     unset: Unset = None,
     log_format: LogFormat = None,
