@@ -9,6 +9,8 @@ from support.clients.scrape import Scrape, get
 from support.waiting import wait_until
 
 PATIENCE_S = 120.0
+from logctl import __version__
+
 _PAGE = Path(__file__).parents[3] / "docs/reference/metrics.md"
 _ROW = re.compile(r"^\| `(\w+)` \| (\w+) \|([\w, ]*)\|", re.MULTILINE)
 
@@ -25,10 +27,11 @@ def assert_documented(seen: Scrape, *headings: str) -> None:
     served = {
         name: (kind, set(seen.select(f"{name}_count" if kind == "histogram" else name)[0].labels))
         for name, kind in seen.kinds.items()
-        if not name.startswith("process_")
+        if not name.startswith(("process_", "logctl_build_info"))
     }
     assert served == documented("Every service", *headings)
     assert seen.value("process_cpu_seconds_total") > 0
+    assert seen.value("logctl_build_info", version=__version__) == 1
 
 
 def wait_for_readiness(address: str, status: int, text: str = "") -> None:
