@@ -8,9 +8,9 @@ from pathlib import Path
 from support.clients.scrape import Scrape, get
 from support.waiting import wait_until
 
-PATIENCE_S = 120.0
 from logctl import __version__
 
+PATIENCE_S = 120.0
 _PAGE = Path(__file__).parents[3] / "docs/reference/metrics.md"
 _ROW = re.compile(r"^\| `(\w+)` \| (\w+) \|([\w, ]*)\|", re.MULTILINE)
 
