@@ -53,9 +53,10 @@ class MachineDecommission(NamedTuple):
                 verify_identity(nodes, host, "", session.cluster.refresh(session.deadline).cluster_id)
         elif not isinstance(failure, Unreachable | DeadlineExceeded):
             raise failure
-        spares = (
-            inventory_nodes(session, [name], RollingOptions(False, None)) for name in _spares(session, site, host)
-        )
+        spares = []
+        if names := _spares(session, site, host):
+            running = inventory_nodes(session, names, RollingOptions(False, None))
+            spares = [running._replace(hosts=(site.hosts[name],)) for name in names]
         return cls(operation._replace(is_listed=True), host, site, tuple(spares))
 
     def check(self) -> None:

@@ -36,7 +36,7 @@ Voters = Mapping[int, str]
 """Node id -> HOST:PORT of its controller listener."""
 
 
-class EditArguments(TypedDict):
+class SettingsEditArguments(TypedDict):
     node: str
     resource: str
     edits: dict[str, str | None]
@@ -75,7 +75,7 @@ def servers_edit(host: RemoteHost, settings: Settings, voters: Voters | None) ->
 def edit_step(host: RemoteHost, present: Settings, edits: Edits, purpose: str, sentence: str) -> tuple[Change, Step]:
     """`purpose` tells apart the edits of one plan to one file."""
     resource, before = Resource(_KIND, f"{host.name}@{purpose}"), {name: present.get(name) for name in edits}
-    arguments = EditArguments(node=host.name, resource=resource.name, edits=dict(edits))
+    arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=dict(edits))
     undo = Undo("node-settings.edit", f"restore {', '.join(edits)} on {host.name}", {**arguments, "edits": before})
     return Change(resource, before, dict(edits)), Step(undo.action, sentence, arguments, Risk.SAFE, (resource,), undo)
 
@@ -156,7 +156,7 @@ def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates
         return observe_each(session, names, observe)
 
 
-def edit_node_settings(session: Session, arguments: EditArguments, dry: bool) -> Outcomes:
+def edit_node_settings(session: Session, arguments: SettingsEditArguments, dry: bool) -> Outcomes:
     """The action that edits lines of a machine's settings file."""
     name, edits, resource = str(arguments["node"]), dict(arguments["edits"]), Resource(_KIND, arguments["resource"])
     if dry:

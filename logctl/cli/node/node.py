@@ -75,6 +75,12 @@ FromEnv = Annotated[
         "LOGCTL_CONTAINER_ROOT replaces / in these paths and in the default log directory.",
     ),
 ]
+StartedNodes = Annotated[
+    list[str] | None, typer.Argument(metavar="[NODE]...", help="Ids of the nodes to start, or names of their machines.")
+]
+DetachNode = Annotated[
+    bool, typer.Option("--detach", help="With NODE given: run in the background; return when the node is ready.")
+]
 InitialControllers = Annotated[
     str | None,
     typer.Option(
@@ -93,17 +99,12 @@ def register(app: typer.Typer) -> None:
 @starting
 def start(
     options: StartingOptions,
-    nodes: Annotated[
-        list[str] | None,
-        typer.Argument(metavar="[NODE]...", help="Ids of the nodes to start, or names of their machines."),
-    ] = None,
+    nodes: StartedNodes = None,
     config: Config = None,
     settings: Settings = None,
     log_format: LogFormat = None,
     data: Data = None,
-    detach: Annotated[
-        bool, typer.Option("--detach", help="With NODE given: run in the background; return when the node is ready.")
-    ] = False,
+    detach: DetachNode = False,
     engine: EngineName = None,
     kafka_version: KafkaVersion = None,
     kafka_home: KafkaHome = None,
