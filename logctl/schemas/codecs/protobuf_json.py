@@ -28,9 +28,11 @@ _Conversion = Callable[[Any], Any]
 
 
 class ProtobufDocuments:
-    """`seen`: the descriptors of the messages that records have used; a schema may define several."""
+    """`seen`: the descriptors of the messages that records have used; a schema may define several.
+    `check`: takes a record's descriptor, and raises ValueError to refuse the record."""
 
-    def __init__(self, codec: ProtobufCodec) -> None:
+    def __init__(self, codec: ProtobufCodec, check: Callable[[Any], None] | None = None) -> None:
+        self._check = check
         self.seen: dict[Any, None] = {}
         self._codec = codec
         self._first: Any = None
@@ -54,6 +56,8 @@ class ProtobufDocuments:
         if message.ByteSize() != size:
             name = message.DESCRIPTOR.full_name
             raise ValueError(f"the record's key or value has fields that the Protobuf message {name} does not define")
+        if self._check is not None and message.DESCRIPTOR not in self.seen:
+            self._check(message.DESCRIPTOR)
         self.seen[message.DESCRIPTOR] = None
         return _json(document)
 

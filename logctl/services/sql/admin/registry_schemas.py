@@ -25,6 +25,7 @@ from logctl.services.sql.model.schema_columns import (
     DECLARED_TYPES,
     SchemaTypes,
     as_columns,
+    union_struct,
     with_text_at,
     with_time_numbers,
     with_types,
@@ -57,7 +58,7 @@ def registry_schemas(
 class _SchemaReader:
     """`to_json` takes a payload with its schema id, and raises ValueError."""
 
-    def __init__(self, registered: RegisteredCodec, declared: ColumnType | None) -> None:
+    def __init__(self, registered: RegisteredCodec, declared: ColumnType | None, refuses_oneofs: bool) -> None:
         self._registered = registered
         self._messages: dict[Any, None] = {}
         self.to_json: Callable[[bytes], str] = _json_text
@@ -73,7 +74,7 @@ class _SchemaReader:
         elif registered.schema_type == "PROTOBUF":
             from logctl.schemas.codecs.protobuf_json import ProtobufDocuments
 
-            documents = ProtobufDocuments(codec)
+            documents = ProtobufDocuments(codec, _oneof_check(declared) if declared and refuses_oneofs else None)
             self.to_json, self._messages = documents.to_json, documents.seen
         elif with_numbers := decimal_reader(_root_type(registered), declared):
             self.to_json = lambda payload: with_numbers(_json_text(payload))
@@ -95,6 +96,17 @@ class _SchemaReader:
         return ColumnType("STRUCT", tuple(fields.values()), tuple(fields))
 
 
+def _oneof_check(declared: ColumnType) -> Callable[[Any], None]:
+    """Return a function that raises ValueError for a message in which a STRUCT of `declared` would always be NULL."""
+    path_in = cache(lambda message: union_struct(declared, SchemaTypes(as_connect=True).of_message(message)))
+
+    def check(message: Any) -> None:
+        if path := path_in(message):
+            raise ValueError(f"the STRUCT {'->'.join(path)} stands for a oneof; declare each field of the oneof")
+
+    return check
+
+
 class _RegistrySchemas:
     def __init__(self, session: Session, files: Mapping[int, RegisteredCodec], has_registry: bool) -> None:
         self._session = session
@@ -103,7 +115,7 @@ class _RegistrySchemas:
         self._schemas = RecordSchemas()
         self._lock = threading.Lock()
         self._reader = lru_cache(_SCHEMAS_KEPT)(
-            lambda schema_id, declared: _SchemaReader(self._of_id(schema_id), declared)
+            lambda schema_id, declared, refuses_oneofs: _SchemaReader(self._of_id(schema_id), declared, refuses_oneofs)
         )
 
     def _of_id(self, schema_id: int) -> RegisteredCodec:
@@ -122,7 +134,7 @@ class _RegistrySchemas:
 
     def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
         """A schema that is not a record has no fields."""
-        root = with_text_at(self._reader(schema_id, None).root_type(), as_text)
+        root = with_text_at(self._reader(schema_id, None, False).root_type(), as_text)
         return as_columns(root, "", ADHOC_TYPES) if root.kind == "STRUCT" else ()
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
@@ -174,7 +186,9 @@ class _RegistrySchemas:
         except (ValueError, UnusableSchema):
             return HeaderId(_UNKNOWN_ID).to_bytes()
 
-    def to_json(self, payloads: BinaryColumn, declared: ColumnType | None = None) -> DecodedColumn:
+    def to_json(
+        self, payloads: BinaryColumn, declared: ColumnType | None = None, *, refuses_oneofs: bool = False
+    ) -> DecodedColumn:
         at_once = self._at_once(payloads, declared) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
         if at_once is not None and (at_once.is_present == payloads.is_present).all():
             return DecodedColumn(at_once, {})
@@ -186,7 +200,7 @@ class _RegistrySchemas:
             if payload is None or len(payload) < _HEADER_BYTES or payload[0]:
                 continue
             if (to_json := by_header.get(header := payload[:_HEADER_BYTES])) is None:
-                to_json = by_header[header] = self._converter(int.from_bytes(header), declared)
+                to_json = by_header[header] = self._converter(int.from_bytes(header), declared, refuses_oneofs)
             try:
                 rows[row] = to_json(payload).encode()
             except ValueError as error:
@@ -207,7 +221,7 @@ class _RegistrySchemas:
             return None
         schema_id = int(known[counts.argmax()])
         try:
-            root = self._reader(schema_id, declared).flat_avro
+            root = self._reader(schema_id, declared, False).flat_avro
         except UnusableSchema:
             return None
         if root is None:
@@ -217,9 +231,9 @@ class _RegistrySchemas:
         has_header[has_header] = ids == schema_id
         return flat_to_json(root, payloads, has_header)
 
-    def _converter(self, schema_id: int, declared: ColumnType | None) -> Callable[[bytes], str]:
+    def _converter(self, schema_id: int, declared: ColumnType | None, refuses_oneofs: bool) -> Callable[[bytes], str]:
         try:
-            return self._reader(schema_id, declared).to_json
+            return self._reader(schema_id, declared, refuses_oneofs).to_json
         except UnusableSchema as error:
             reason = error.message
             if schema_id == _UNKNOWN_ID:

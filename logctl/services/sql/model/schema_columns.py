@@ -90,7 +90,7 @@ def with_time_numbers(avro: AvroType, declared: ColumnType) -> AvroType:
 
 
 def union_struct(declared: ColumnType, registered: ColumnType, path: FieldPath = ()) -> FieldPath:
-    """Return the path of a declared STRUCT that has Connect's form of a union or oneof, or else an empty path."""
+    """Return the path of a declared STRUCT that stands for a union or oneof, or else an empty path."""
     if declared.kind != "STRUCT":
         is_alike = declared.is_nested and declared.kind == registered.kind
         return union_struct(declared.members[0], registered.members[0], path) if is_alike else ()
@@ -99,7 +99,7 @@ def union_struct(declared: ColumnType, registered: ColumnType, path: FieldPath =
         if name.lower() in fields:
             if inner := union_struct(member, fields[name.lower()], (*path, name)):
                 return inner
-        elif name.lower() in registered.union_names:
+        elif name.lower() in registered.union_names and (member.kind == "STRUCT" or not fields):
             return (*path, name) if fields or not path else path
     return ()
 
@@ -138,7 +138,8 @@ class SchemaTypes:
         if self._is_cut(message, outer):
             return _JSON
         struct = _struct(((field.name, self._of_field(field, (*outer, message))) for field in message.fields), outer)
-        return struct._replace(union_names=tuple(f"{oneof.name.lower()}_{n}" for n, oneof in enumerate(message.oneofs)))
+        names = [oneof.name.lower() for oneof in message.oneofs]
+        return struct._replace(union_names=(*names, *(f"{name}_{number}" for number, name in enumerate(names))))
 
     def _of_field(self, field: Any, outer: tuple[Any, ...]) -> ColumnType:
         if is_map(field):

@@ -59,10 +59,12 @@ class SqlSchemas(Protocol):
     def with_ids(self, chunk: RecordChunk, parts: Collection[str] = ("key", "value")) -> RecordChunk:
         """Return the chunk with the schema ids of its `id_headers` in front of these parts, as `to_json` needs them."""
 
-    def to_json(self, payloads: BinaryColumn, declared: ColumnType | None = None) -> DecodedColumn:
+    def to_json(
+        self, payloads: BinaryColumn, declared: ColumnType | None = None, *, refuses_oneofs: bool = False
+    ) -> DecodedColumn:
         """Decode each payload that starts with a schema id. Other payloads stay as they are. A date or time
         of Avro is a number where `declared`, the type of a payload, has an integer. Connect's base64 decimals
-        are numbers."""
+        are numbers. `refuses_oneofs`: a payload is unreadable if a declared STRUCT stands for a Protobuf oneof."""
 
     def check_schema_id(self, part: RecordPart) -> None:
         """Raise UsageError unless the part's columns can be written in the schema of its `schema_id`."""

@@ -88,6 +88,8 @@ def test_json_keys_have_the_bytes_of_ksqldb_unless_the_first_release_stored_them
     row = "0, {'A': [1e-4, NULL, -12.5e9, 2.5], 'B': 10000000}"
     assert key(columns, row) == b'{"M":0E-8,"S":{"A":[1.0E-4,null,-1.25E10,2.5],"B":10000000}}'
     assert key({"D": "DOUBLE"}, "1e10") == b"1.0E10"
+    assert key({"D": "DOUBLE"}, "'-0.0'") == b"0.0"
+    assert key({"D": "DOUBLE"}, "'-0.0'", version=FIRST_VERSION) == b"-0.0"
     assert key({"D": "DOUBLE"}, "1e10", version=FIRST_VERSION) == b"10000000000.0"
     assert key({"T": "VARCHAR"}, "'é\U0001f600\x1f\\u00ff'") == r'"é\uD83D\uDE00\u001F\\u00ff"'.encode()
     assert key({"T": "VARCHAR"}, "'\U0001f600'", version=FIRST_VERSION) == '"\U0001f600"'.encode()
@@ -177,6 +179,7 @@ CHOICE = json_object(u={"oneOf": [json_object(a={"type": "integer"}), {"type": "
     ("data_format", "schema", "refused", "named", "accepted"),
     [
         ("PROTOBUF", ONEOF, "w ARRAY<STRUCT<o_0 STRUCT<p STRING>>>", "W->O_0", "w ARRAY<STRUCT<p STRING, q INT>>"),
+        ("PROTOBUF", ONEOF, "w ARRAY<STRUCT<o STRUCT<p STRING>>>", "W->O", "w ARRAY<STRUCT<o STRING, q INT>>"),
         ("AVRO", RECORDS, "u STRUCT<card STRUCT<number INT>>", "U", "u STRUCT<number INT, code INT>"),
         ("AVRO", avro_record(u=["int", "string"]), "u STRUCT<`int` INT>", "U", "u STRING, later STRUCT<a INT>"),
         ("JSON_SR", CHOICE, "u STRUCT<`io.confluent.connect.json.OneOf.field.1` STRING>", "U", "u STRUCT<a INT>"),
@@ -188,3 +191,13 @@ def test_a_struct_that_stands_for_a_union_is_refused(registry, data_format, sche
     refuse_union_structs(stream(accepted, properties), lookup)
     with pytest.raises(UsageError, match=f"STRUCT {named} "):
         refuse_union_structs(stream(refused, properties), lookup)
+
+
+def test_a_struct_that_was_declared_before_its_oneof_makes_records_unreadable(database, registry):
+    registry.add("t-value", source("PROTOBUF", ONEOF))
+    relation, schemas = stream("o STRUCT<p STRING, q INT>", "VALUE_FORMAT='PROTOBUF'"), registry.for_logctl()
+    with_oneof, without_oneof = ID_1 + b"\2\2\x28\7", ID_1 + b"\0"
+    rows, unreadable = decoded(database, relation, [with_oneof, without_oneof, with_oneof], schemas=schemas)
+    assert (rows, unreadable.count) == ([(None,)], 2)
+    assert "STRUCT O " in unreadable.reason
+    assert decoded(database, relation._replace(version=FIRST_VERSION), [with_oneof], schemas=schemas)[0] == [(None,)]

@@ -24,7 +24,8 @@ class ColumnType(NamedTuple):
     records with `key` and `value`, and a date or time is a number. `required`: the fields that need a value.
     `null_filled`: the other fields without a default. `defaulted`: the fields that take their default for a null.
     `has_microseconds`: a time can be finer than milliseconds. `base64_scale`: the scale of a decimal that Connect may
-    write as base64. `union_names`: in lower case, Connect's names for a union's branches or a message's oneofs."""
+    write as base64. `union_names`: in lower case, Connect's names for a union's branches or a message's oneofs, and
+    the oneofs' own names."""
 
     kind: str
     members: tuple[ColumnType, ...] = ()

@@ -45,7 +45,9 @@ def _java_numbers(value: Any, column_type: ColumnType) -> Any:
     number = Decimal(value.encoded_json)
     if column_type.kind == "DECIMAL":
         return exact_json.Number(str(number))
-    if not number or -3 <= number.adjusted() < 7:
+    if not number:
+        return exact_json.Number("0.0")  # -0.0 is the same key
+    if -3 <= number.adjusted() < 7:
         return value
     digits = "".join(map(str, number.as_tuple().digits)).rstrip("0")
     return exact_json.Number(f"{'-' * (number < 0)}{digits[0]}.{digits[1:] or 0}E{number.adjusted()}")
