@@ -28,7 +28,10 @@ def plan_of_text(statement: str, declared: Sequence[str] = (), rules: QueryRules
 class SteppedQuery:
     """Gives events their offsets, and runs each step in a transaction. `file`: None keeps the state in memory."""
 
-    def __init__(self, plan: QueryPlan, folder: Path, *, partitions: int = 1, file: Path | None = None) -> None:
+    def __init__(
+        self, plan: QueryPlan, folder: Path, *, partitions: int = 1, file: Path | None = None, created_ms: int = 0
+    ) -> None:
+        self._created_ms = created_ms
         self.partitions = [(relation.topic, number) for relation in plan.inputs for number in range(partitions)]
         self.offsets: Counter[tuple[str, int]] = Counter()
         self._plan, self._folder, self._file = plan, folder, file
@@ -36,7 +39,7 @@ class SteppedQuery:
 
     def _open(self) -> None:
         self.database = open_database(self._folder, self._file, threads=1)
-        self.pipeline = QueryPipeline(self.database, self._plan, None)
+        self.pipeline = QueryPipeline(self.database, self._plan, None, created_ms=self._created_ms)
 
     def reopen(self) -> None:
         self.database.close()

@@ -32,6 +32,47 @@ def _enriched(rows: str = "orders", *, is_as_of: bool = False) -> str:
     return f"(SELECT o.*, v.region, NOT v.deleted AS found FROM {rows} o LEFT JOIN versions v ON v.n = {version})"
 
 
+DATED = [
+    f"CREATE {name} ({columns} BIGINT) WITH (KAFKA_TOPIC='{name.split('_')[1]}', VALUE_FORMAT='JSON', "
+    f"TIMESTAMP='{columns.split()[-1]}');"
+    for name, columns in (
+        ("STREAM dated_orders", "id VARCHAR KEY, customer VARCHAR, amount"),
+        ("TABLE dated_customers", "id VARCHAR PRIMARY KEY, region VARCHAR, credit"),
+    )
+]
+"""Declarations whose ROWTIME is `amount` and `credit`, so that `t` is only the record's timestamp."""
+
+
+def with_dates(events: Sequence[OracleEvent], seed: int) -> list[OracleEvent]:
+    """Return the events for DATED. An order's time is 20 s old, and a customer's time is 0 to 30 s old."""
+    rng, dated = random.Random(seed), []
+    for event in events:
+        dates = {"amount": event.time_ms - 20_000, "credit": event.time_ms - rng.randrange(0, 30_001, 5000)}
+        dated.append(event._replace(value=event.value and event.value | dates))
+    return dated
+
+
+def dated_join(created_ms: int) -> OracleCase:
+    """Return the join of DATED in a query that was created at this time."""
+    version = f"""SELECT max(n) FROM v WHERE id = o.customer
+        AND (since <= o.seen OR (o.t >= {created_ms} AND written <= o.t))"""
+    first = (
+        "SELECT min(n) FROM v WHERE NOT deleted AND n IN (SELECT max(n) FROM v WHERE id = o.customer GROUP BY since)"
+    )
+    return OracleCase(
+        "STREAM",
+        "SELECT o.customer AS customer, amount, credit FROM dated_orders o "
+        "LEFT JOIN dated_customers c ON o.customer = c.id EMIT CHANGES",
+        _WITH_TABLE,
+        ("amount", "credit"),
+        f"""WITH o AS (SELECT *, max(iif(deleted, t, amount)) OVER (PARTITION BY p ORDER BY n) AS seen FROM all_orders),
+        v AS (SELECT *, max(iif(deleted, t, credit)) OVER by_id AS since, max(t) OVER by_id AS written
+            FROM all_customers WINDOW by_id AS (PARTITION BY id ORDER BY n))
+        SELECT customer, amount, credit FROM o LEFT JOIN v m ON m.n = coalesce(({version}), ({first}))
+        WHERE NOT o.deleted""",
+    )
+
+
 def _pairs(grace_ms: int | None = GRACE_MS) -> str:
     """The tables `pairs`, and `unpaid` and `unordered` with the unmatched rows. None: without GRACE PERIOD."""
 

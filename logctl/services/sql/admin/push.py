@@ -24,7 +24,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.records.masks import MASK
 from logctl.admin.wording import counted
 from logctl.client.chunk_reader import ChunkReader
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S
 from logctl.common.errors import OperationFailed
@@ -69,7 +69,8 @@ def push_query(
         folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
         database = resources.enter_context(open_database(Path(folder), memory_bytes=options.memory_bytes))
         mask = MASK if masking_rules(session, options) else None
-        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session), mask), derived)
+        pipeline = QueryPipeline(database, plan, registry_schemas(session), mask, created_ms=now_ms())
+        run = _PushRun(session, plan, options, pipeline, derived)
         resources.callback(run.close)
         close = resources.pop_all().close
     return SqlAnswer(plan.sink.columns, run.batches(limit), run.notices, on_close=close, is_endless=True)

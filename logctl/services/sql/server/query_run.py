@@ -172,7 +172,7 @@ class QueryRun:
         store.outbox.clear()
 
     def _open_pipeline(self, store: QueryStore) -> None:
-        self._pipeline = QueryPipeline(store.database, self._plan, self._schemas)
+        self._pipeline = QueryPipeline(store.database, self._plan, self._schemas, created_ms=self._query.created_ms)
         self._writer = ChangelogWriter(store.database, self._pipeline.state_changes)
         self._has_state = bool(self._pipeline.state_changes.tables)
         self._fingerprints: StateFingerprints | None = None

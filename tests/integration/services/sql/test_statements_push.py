@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 from support.clients.sql_statements import ORDERS, SqlOperator, order
-from support.waiting import settles, wait_until
+from support.waiting import wait_until
 
 from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
@@ -85,9 +85,9 @@ def test_a_new_record_meets_the_current_row_whatever_its_time(operator) -> None:
         batches = answer.batches()
         operator.produce("customers", 'a|{"city": "Rome"}')
         operator.run("record", "produce", "customers", stdin='{"city": "without a key"}\n')
-        wait_until(lambda: next(batches) or "1 keyless record left out" in "".join(answer.notices), "the table")
         operator.produce("orders", order("a", 1))
-        settles(lambda: next(batches), [("a", "Rome")])
+        assert wait_until(lambda: next(batches), "the joined row") == [("a", "Rome")]
+        assert "1 keyless record left out" in "".join(answer.notices)
         assert "calculation" not in "".join(answer.notices)
 
 

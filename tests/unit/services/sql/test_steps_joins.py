@@ -18,6 +18,11 @@ DECLARED = [
         f"WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')"
         for name in "xyz"
     ),
+    *(
+        f"CREATE {kind} {name} (k STRING {key}, v INT, ref BIGINT) "
+        f"WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', TIMESTAMP='ref')"
+        for kind, name, key in (("STREAM", "ta", "KEY"), ("STREAM", "tb", "KEY"), ("TABLE", "tx", "PRIMARY KEY"))
+    ),
     "CREATE STREAM named (rowkey STRING KEY, v INT) WITH (KAFKA_TOPIC='named', VALUE_FORMAT='JSON')",
     *(
         f"CREATE {kind} {name} (k STRING {key}, v INT) "
@@ -37,8 +42,8 @@ STREAMS = "SELECT a.v, b.v FROM a {} JOIN b WITHIN {} ON a.k = b.k EMIT CHANGES"
 
 @pytest.fixture
 def start(tmp_path):
-    def start(statement, rules=None):
-        return SteppedQuery(plan_of_text(statement, DECLARED, rules), tmp_path)
+    def start(statement, rules=None, **options):
+        return SteppedQuery(plan_of_text(statement, DECLARED, rules), tmp_path, **options)
 
     return start
 
@@ -81,6 +86,37 @@ def test_live_record_meets_the_current_row_whatever_its_time(start):
     query.catch_up(row("x", 90, 2, "updated"), row("x", 90, None, "deleted"), row("x", 90, 3, "back"))
     assert query.rows(*(row("a", 30, 7, key) for key in keys)) == [(7, 2), (7, None), (7, 3)]
     assert query.pipeline.state_rows() == 3
+
+
+@pytest.mark.parametrize("is_one_step", [False, True])
+@pytest.mark.parametrize(("kind", "met"), [("LEFT", [1, 2, 2, None, 3]), ("ASOF LEFT", [1] * 5)])
+def test_record_with_an_old_time_meets_the_row_that_was_written_before_it(start, kind, met, is_one_step):
+    query = start(f"SELECT x.v FROM ta {kind} JOIN x ON ta.k = x.k EMIT CHANGES")
+    table = [row("x", 1, 1), row("x", 100, 2), row("x", 110, None), row("x", 120, 3)]
+    stream = [row("ta", written_ms, 7, ref=5) for written_ms in (99, 100, 109, 110, 130)]
+    events = sorted(table + stream, key=lambda event: event.time_ms)
+    assert (query.rows(*events) if is_one_step else one_by_one(query, *events)) == [(v,) for v in met]
+
+
+def test_records_from_before_the_query_are_ordered_by_time_alone(start):
+    query = start("SELECT tx.v FROM ta JOIN tx ON ta.k = tx.k EMIT CHANGES", created_ms=200)
+    table = [row("tx", 100, 1, ref=10), row("tx", 101, 2, ref=20), row("tx", 102, 3, ref=30)]
+    stream = [row("ta", 198, 7, ref=15), row("ta", 199, 7, ref=25), row("ta", 200, 7, ref=25)]
+    assert query.rows(*table, *stream) == [(1,), (2,), (3,)]
+
+
+def test_versions_of_the_same_time_are_told_apart_by_when_they_were_written(start):
+    query = start("SELECT tx.v FROM a JOIN tx ON a.k = tx.k EMIT CHANGES")
+    query.rows(row("tx", 10, 1, ref=900), row("tx", 20, 2, ref=900), row("tx", 20, 3, ref=800))
+    query.rows(row("tx", 30, 4, ref=900))
+    assert query.rows(*(row("a", time_ms, 7) for time_ms in (15, 25, 35, 900))) == [(1,), (3,), (4,), (4,)]
+    assert query.pipeline.state_rows() == 1
+
+
+def test_pair_of_records_meets_the_row_that_was_written_before_the_later_record(start):
+    query = start("SELECT x.v FROM ta JOIN tb WITHIN 1 SECOND ON ta.k = tb.k JOIN x ON ta.k = x.k EMIT CHANGES")
+    query.rows(row("x", 1, 1), row("x", 100, 2), row("x", 200, 3), row("ta", 50, 7, ref=5))
+    assert query.rows(row("tb", 150, 8, ref=5)) == [(2,)]
 
 
 def test_table_records_from_the_preceding_offsets_on_are_ordered_by_time(start):

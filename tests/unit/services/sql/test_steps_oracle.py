@@ -7,8 +7,8 @@ import pytest
 from support.fakes.sql_changelog import LoggedQuery
 from support.fakes.sql_steps import SteppedQuery, plan_of_text
 from support.generators.sql_cases import CASES
-from support.generators.sql_join_oracle import FORMER_STREAM_JOIN, with_cards
-from support.generators.sql_oracle import PARTITIONS, random_events
+from support.generators.sql_join_oracle import DATED, FORMER_STREAM_JOIN, dated_join, with_cards, with_dates
+from support.generators.sql_oracle import PARTITIONS, START_MS, random_events
 
 from logctl.services.sql.model.continuous import keyed_state
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, QueryRules
@@ -73,6 +73,18 @@ def test_table_records_that_precede_the_stream_count_also_after_a_takeover(name,
     records, _ = run(query, divide(events[preceding:], 2, seed=5), takeover_step=0)
     assert case.result(records) == case.expected(events, preceding)
     assert (case.result(records) == case.expected(events)) == (name == "as_of_join")
+
+
+@pytest.mark.parametrize(("steps", "takeover_step"), [(1, None), (6, 3)])
+def test_versions_that_were_written_before_a_record_count_in_steps_of_any_size(tmp_path, steps, takeover_step):
+    case = dated_join(created_ms := START_MS + 40_000)
+    events = [event for event in with_dates(random_events(6), seed=6) if event.topic in case.topics]
+    query = LoggedQuery(
+        plan_of_text(case.create("result"), DATED), tmp_path, partitions=PARTITIONS, created_ms=created_ms
+    )
+    records, _ = run(query, divide(events, steps, seed=steps), takeover_step)
+    assert case.result(records) == case.expected(events)
+    assert case.expected(events) not in (dated_join(0).expected(events), dated_join(2 * START_MS).expected(events))
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ from logctl.services.sql.model.continuous.output import passes_key_on
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.database import quote_name
-from logctl.services.sql.model.formats.decoding import RowDecoder
+from logctl.services.sql.model.formats.decoding import RECORD_TIME, RowDecoder
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import RecordChunk
 
@@ -56,6 +56,8 @@ class QueryInput:
         self._decoder = RowDecoder(self.relation, schemas, mask)
         self._fields = _used_fields(plan, self.relation)
         self._key_fields = _key_fields(self.relation)
+        self.written_ms = f"{side}.{quote_name(RECORD_TIME)}" if RECORD_TIME in self._fields else None
+        """The SQL for a row's record timestamp, if a join needs it."""
         self.row_type = _struct_type(self._fields)
         self.key_type = _struct_type(self._key_fields)
         self._condition = "_key IS NOT NULL" if self.relation.kind == "TABLE" else "true"
@@ -69,14 +71,15 @@ class QueryInput:
         records = sum(chunk.rows for chunk in chunks)
         if not records:
             return LoadedInput()
-        unreadable = self._decoder.decode(self._tables.database, chunks, f"step_decoded_{self.side}")
+        view = f"step_decoded_{self.side}"
+        unreadable = self._decoder.decode(self._tables.database, chunks, view, with_record_time=bool(self.written_ms))
         times_ms = time.stream_times_ms.setdefault(self.side, {})
         rows = records - unreadable.count
         if self._needs_stream_time:
             derived = {number: at for (topic, number), at in derived_offsets.items() if topic == self.relation.topic}
             readable, rows = rows, self._tables.fill(self.table, self._query(times_ms, time.watermark_ms, derived))
             self._tables.failed_rows += readable - rows
-        highest = f"SELECT ROWPARTITION, max(ROWTIME) FROM step_decoded_{self.side} WHERE {self._condition} GROUP BY 1"
+        highest = f"SELECT ROWPARTITION, max(ROWTIME) FROM {view} WHERE {self._condition} GROUP BY 1"
         for partition, time_ms in self._tables.database.execute(highest).fetchall():
             times_ms[partition] = max(time_ms, times_ms.get(partition, time_ms))
         if not unreadable.count:
@@ -113,6 +116,14 @@ def _needs_stream_time(plan: QueryPlan) -> bool:
     return any(call.is_ordered for call in plan.aggregates)
 
 
+def _needs_record_time(plan: QueryPlan) -> bool:
+    """Return whether a stream meets a table's current row, and ROWTIME does not tell when each record was written."""
+    has_lookup = plan.source.kind == "STREAM" and any(
+        join.right.kind == "TABLE" and not join.is_as_of for join in plan.joins
+    )
+    return has_lookup and any(relation.timestamp_column is not None for relation in plan.inputs)
+
+
 def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
     """Leaves out the columns whose names occur in no expression: joins keep these fields in the state."""
     expressions = [
@@ -126,6 +137,8 @@ def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
     text = " ".join(expression.sql for expression in expressions if expression is not None)
     fields = {"ROWTIME": "BIGINT"} | ({"_key": "BLOB"} if passes_key_on(plan) else {})
     optional = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"} | {c.name: c.type for c in relation.columns}
+    if _needs_record_time(plan):
+        fields[RECORD_TIME] = "BIGINT"
     if relation.is_windowed:
         fields |= {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
     return fields | {name: field_type for name, field_type in optional.items() if quote_name(name)[1:-1] in text}

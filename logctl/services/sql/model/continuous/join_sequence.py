@@ -10,7 +10,7 @@ from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinSta
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, StreamJoin
 from logctl.services.sql.model.continuous.step_tables import StepTables, converted
 from logctl.services.sql.model.continuous.stream_join import FormerWindowedJoin, WindowedJoin
-from logctl.services.sql.model.continuous.table_join import TableJoin
+from logctl.services.sql.model.continuous.table_join import TableJoin, WriteTimes
 from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets
 from logctl.services.sql.model.continuous.table_table_join import TableTableJoin
 
@@ -18,7 +18,7 @@ from logctl.services.sql.model.continuous.table_table_join import TableTableJoin
 class JoinSequence:
     """Without joins, the source's rows pass unchanged. Windows after the joins close `delay_ms` later."""
 
-    def __init__(self, tables: StepTables, plan: QueryPlan, inputs: Sequence[QueryInput]) -> None:
+    def __init__(self, tables: StepTables, plan: QueryPlan, inputs: Sequence[QueryInput], created_ms: int) -> None:
         self._inputs = inputs
         self._stages: list[JoinStage] = []
         left = JoinOperand({"l": inputs[0].row_type}, ORDER_TYPE)
@@ -29,7 +29,7 @@ class JoinSequence:
             if plan.source.kind == "TABLE":
                 stage = TableTableJoin(tables, join, left, right, inputs[0].key_type)
             elif join.right.kind == "TABLE":
-                stage = TableJoin(tables, join, left, right)
+                stage = TableJoin(tables, join, left, right, _write_times(join, inputs, left, item, created_ms))
             else:
                 stage = (FormerWindowedJoin if join.drops_expired else WindowedJoin)(tables, join, left, right)
             self._stages.append(stage)
@@ -65,6 +65,17 @@ class JoinSequence:
             for stage in self._stages:
                 if isinstance(stage, TableJoin):
                     stage.forget_replaced(offsets)
+
+
+def _write_times(
+    join: StreamJoin, inputs: Sequence[QueryInput], left: JoinOperand, table: QueryInput, created_ms: int
+) -> WriteTimes | None:
+    """A row that joins several streams was written with the last of its parts."""
+    if join.is_as_of or table.written_ms is None:
+        return None
+    streams = (item for item in inputs if item.side in left.row_types and item.relation.kind == "STREAM")
+    written = f"greatest({', '.join(item.written_ms for item in streams if item.written_ms)})"
+    return WriteTimes(f"CASE WHEN {written} >= {created_ms} THEN {written} END", table.written_ms)
 
 
 def _with_comparable_keys(tables: StepTables, join: StreamJoin, left: JoinOperand, right: JoinOperand) -> StreamJoin:

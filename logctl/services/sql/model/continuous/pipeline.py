@@ -19,6 +19,7 @@ from logctl.services.sql.model.continuous.projection import RowProjection
 from logctl.services.sql.model.continuous.sessions import SessionAggregation
 from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets
+from logctl.services.sql.model.formats.decoding import LATEST_TIME_MS
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import RecordChunk
 from logctl.wire.records import NewRecord
@@ -54,10 +55,17 @@ class QueryPipeline:
     """All state is in tables of `database`, which serves this query alone. The caller begins and commits the
     transaction of a step, and may go on with the same object after a rollback. Create the object outside of it.
 
-    `mask`: the text that masking rules put into the records."""
+    `mask`: the text that masking rules put into the records. `created_ms`: when the query was created. Records with
+    an earlier timestamp are a backlog (see `TableJoin`)."""
 
     def __init__(
-        self, database: duckdb.DuckDBPyConnection, plan: QueryPlan, schemas: SqlSchemas | None, mask: str | None = None
+        self,
+        database: duckdb.DuckDBPyConnection,
+        plan: QueryPlan,
+        schemas: SqlSchemas | None,
+        mask: str | None = None,
+        *,
+        created_ms: int = LATEST_TIME_MS,
     ) -> None:
         check_plan(plan)
         EventTime.create_table(database)
@@ -67,7 +75,7 @@ class QueryPipeline:
         self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
         self._timed_topics = plan.timed_topics
         self._output = StepOutput(tables, plan, schemas)
-        self._joins = JoinSequence(tables, plan, self._inputs)
+        self._joins = JoinSequence(tables, plan, self._inputs, created_ms)
         self.joined_rows: str | None = None
         """The table or subquery with the rows that the last step has joined, until the next step."""
         self._result: GroupAggregation | RowProjection

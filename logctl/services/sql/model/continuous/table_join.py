@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from logctl.services.sql.model.continuous.inputs import by_partition
 from logctl.services.sql.model.continuous.join_parts import JoinOperand, JoinTime
@@ -14,17 +14,37 @@ from logctl.services.sql.model.continuous.table_precedence import PartitionOffse
 DEFAULT_HISTORY_MS: Final = 24 * 3600 * 1000
 
 
+class WriteTimes(NamedTuple):
+    """The SQL for the record timestamps of a join's operands. `stream` is null for a record that was written before
+    the query was created."""
+
+    stream: str
+    table: str
+
+
 class TableJoin:
     """A version is valid from the highest ROWTIME of its key so far, so the last record of a key is always the current
     version. The tombstone of a deleted row stays for `history_ms` behind the watermark.
 
-    A record meets the version of its arrival time, or the next version if the key has none that is as old. Once the
-    streams have caught up with a table's record, `forget_replaced` removes the version that this record has replaced.
-    So time orders a backlog, and a live record meets the current version.
+    A record meets the version of its arrival time, or the next version if the key has none that is as old. So time
+    orders a backlog. A live record meets the current version by two rules:
+
+    - With `write_times`, it meets a later version if that was written no later than the record. A version counts as
+      written at the highest record timestamp of its key so far.
+    - Producers and queries may set old timestamps. So once the streams have caught up with a table's record,
+      `forget_replaced` removes the version that this record has replaced.
 
     In an as-of join a record meets only the version of its ROWTIME, so replaced versions stay for `history_ms`."""
 
-    def __init__(self, tables: StepTables, join: StreamJoin, left: JoinOperand, right: JoinOperand) -> None:
+    def __init__(
+        self,
+        tables: StepTables,
+        join: StreamJoin,
+        left: JoinOperand,
+        right: JoinOperand,
+        write_times: WriteTimes | None,
+    ) -> None:
+        self._write_times = write_times
         self._tables = tables
         self._join = join
         self._left = left
@@ -33,6 +53,8 @@ class TableJoin:
         self._history_ms = join.grace_ms or DEFAULT_HISTORY_MS
         keys = {"k": join.right_key.type}
         values = {**right.row_types, "_is_tombstone": "BOOLEAN", "_from_ms": "BIGINT", "_expires_ms": "BIGINT"}
+        if write_times:
+            values["_written_ms"] = "BIGINT"
         self._current = KeyedState(tables, f"state_table_rows{right.suffix}", keys, values)
         replaced = values if join.is_as_of else values | {"_replaced_by": right.order_type}
         self._history = KeyedState(tables, f"state_table_history{right.suffix}", keys, replaced)
@@ -61,19 +83,23 @@ class TableJoin:
         self._tables.count_faults("step_table_changes")
         self._current.take("step_table_changes", "step_replaced")
         by_key = "PARTITION BY k ORDER BY _order NULLS FIRST"
+        so_far = f"OVER ({by_key} ROWS UNBOUNDED PRECEDING)"
+        new_written, kept_written = (self._write_times.table, "_written_ms") if self._write_times else ("0", "0")
         self._tables.fill(
             "step_versions",
             f"""SELECT k, {self._side}, _is_tombstone, _from_ms, lead(_from_ms) OVER ({by_key}) AS _until_ms,
+                _written_ms, lead(_written_ms) OVER ({by_key}) AS _replaced_ms,
                 lead(_order) OVER ({by_key}) AS _replaced_by
-            FROM (SELECT *, max(_time_ms) OVER ({by_key} ROWS UNBOUNDED PRECEDING) AS _from_ms FROM (
-                SELECT k, {", ".join(carried)} FROM step_table_changes WHERE k IS NOT NULL
-                UNION ALL SELECT k, {self._side}, _is_tombstone, _from_ms, NULL FROM step_replaced))""",
+            FROM (SELECT *, max(_time_ms) {so_far} AS _from_ms, max(_record_ms) {so_far} AS _written_ms FROM (
+                SELECT k, {", ".join(carried)}, {new_written} AS _record_ms FROM step_table_changes WHERE k IS NOT NULL
+                UNION ALL SELECT k, {self._side}, _is_tombstone, _from_ms, NULL, {kept_written} FROM step_replaced))""",
         )
         self._current.insert(
             "(SELECT *, CASE WHEN _is_tombstone THEN _from_ms END AS _expires_ms "
             "FROM step_versions WHERE _until_ms IS NULL)"
         )
-        self._history.insert("(SELECT *, _until_ms AS _expires_ms FROM step_versions WHERE _until_ms > _from_ms)")
+        can_be_met = "_until_ms > _from_ms OR _replaced_ms > _written_ms"
+        self._history.insert(f"(SELECT *, _until_ms AS _expires_ms FROM step_versions WHERE {can_be_met})")
 
     def _look_up(self, rows: str) -> None:
         """In an as-of join, a record that is older than the history is late, and gets the oldest version that is
@@ -85,7 +111,15 @@ class TableJoin:
         lookups = self._tables.fill("step_lookups", f"SELECT *, {as_of} AS _as_of_ms FROM ({keyed})")
         self._tables.count_faults("step_lookups", "_as_of_ms > _time_ms" if join.is_as_of else "false")
         versions, has_later = self._versions()
-        choices, later = f"WHEN NOT version._is_tombstone THEN version.{side}", ""
+        choices, later, written = f"WHEN NOT version._is_tombstone THEN version.{side}", "", ""
+        if has_later and self._write_times:
+            row = f"CASE WHEN NOT written._is_tombstone THEN written.{side} END"
+            choices = f"WHEN written._from_ms > _as_of_ms THEN {row} {choices}"
+            written = (
+                f"ASOF LEFT JOIN {_last_of_each(versions, '_written_ms')} AS written "
+                f"ON lookup.k = written.k AND {self._write_times.stream} >= written._written_ms"
+            )
+            versions = _last_of_each(versions, "_from_ms")
         if has_later and not join.is_as_of:
             # A tombstone that a step may have removed counts as removed, so that the size of the steps has no effect.
             choices += f" WHEN coalesce(version._from_ms <= _as_of_ms - {self._history_ms}, true) THEN later.{side}"
@@ -95,7 +129,7 @@ class TableJoin:
             )
         joined = f"""SELECT {", ".join(carried)}, CASE {choices} END AS {side}, false AS _is_tombstone
             FROM step_lookups AS lookup ASOF LEFT JOIN {versions} AS version
-                ON lookup.k = version.k AND lookup._as_of_ms >= version._from_ms {later}"""
+                ON lookup.k = version.k AND lookup._as_of_ms >= version._from_ms {later} {written}"""
         if join.kind == "INNER":
             matched = self._tables.fill(self._joined, f"FROM ({joined}) WHERE {side} IS NOT NULL")
         else:
@@ -113,3 +147,9 @@ class TableJoin:
         condition = f"_expires_ms > {oldest_ms}" + (f" AND _from_ms <= {newest_ms}" if self._join.is_as_of else "")
         replaced = self._history.candidates("step_earlier", condition)
         return f"(FROM {versions} UNION ALL SELECT {self._current.columns} FROM {replaced})", True
+
+
+def _last_of_each(versions: str, time_column: str) -> str:
+    """Return the versions without those that a version with the same value in `time_column` has replaced."""
+    number = f"row_number() OVER (PARTITION BY k, {time_column} ORDER BY _from_ms DESC, _written_ms DESC)"
+    return f"(FROM {versions} QUALIFY {number} = 1)"

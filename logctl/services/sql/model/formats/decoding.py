@@ -36,6 +36,8 @@ _BAD_WINDOW: Final = 4
 _BAD_TIME: Final = 8
 _FAULTS: Final = quote_name("faults of decoding")
 _SAMPLE_DOCUMENTS: Final = 32
+RECORD_TIME: Final = "timestamp of the record"
+"""The column with a record's own timestamp, which TIMESTAMP does not affect. Without a timestamp, it is ROWTIME."""
 LATEST_TIME_MS: Final = json_reading.DAYS.stop * json_reading.MILLISECONDS_PER_DAY
 
 
@@ -192,10 +194,16 @@ class RowDecoder:
         self._time_sql = self._row_time()
 
     def decode(
-        self, database: duckdb.DuckDBPyConnection, chunks: Sequence[RecordChunk], into: str
+        self,
+        database: duckdb.DuckDBPyConnection,
+        chunks: Sequence[RecordChunk],
+        into: str,
+        *,
+        with_record_time: bool = False,
     ) -> UnreadableRecords:
         """Replace the temporary view `into`. It has a row for each readable record, in their order: ROWPARTITION,
         ROWOFFSET, ROWTIME, `_is_tombstone`, `_key`, the columns, and for a windowed relation WINDOWSTART and WINDOWEND.
+        `with_record_time` adds the column RECORD_TIME.
 
         Raises the errors of a schema registry."""
         chunks = [chunk for chunk in chunks if chunk.rows]
@@ -213,7 +221,8 @@ class RowDecoder:
                 marked = self._run(database, chunks, table, is_rewritten=False)
             if marked and sum(reader.rewrite(marked) for reader in readers):
                 marked = self._run(database, chunks, table, is_rewritten=True)
-            readable = f"SELECT * EXCLUDE ({_FAULTS}) FROM {table} WHERE {_FAULTS} = 0"
+            hidden = _FAULTS if with_record_time else f"{_FAULTS}, {quote_name(RECORD_TIME)}"
+            readable = f"SELECT * EXCLUDE ({hidden}) FROM {table} WHERE {_FAULTS} = 0"
             self._statements.execute(database, f"CREATE OR REPLACE TEMP VIEW {quote_name(into)} AS {readable}")
             if not marked:
                 return UnreadableRecords()
@@ -266,6 +275,7 @@ class RowDecoder:
         times = [f"{self._time_sql} AS _time"]
         outputs = ["_partition AS ROWPARTITION, _offset AS ROWOFFSET, _time AS ROWTIME"]
         outputs.append("_value IS NULL AS _is_tombstone, _key")
+        outputs.append(f"if(_timestamp_ms >= 0, _timestamp_ms, _time) AS {quote_name(RECORD_TIME)}")
         outputs += [f"{self._alias(column)} AS {quote_name(column.name)}" for column in self._relation.columns]
         faults = [key.fault_sql(is_rewritten=is_rewritten), value.fault_sql(is_rewritten=is_rewritten)]
         faults.append(f"CASE WHEN _time BETWEEN 0 AND {LATEST_TIME_MS} THEN 0 ELSE {_BAD_TIME} END")
