@@ -61,6 +61,7 @@ DIFFERENCES: dict[str, str] = {
     f"{BROKER}/log.flush.policy: *": OURS,
     f"{BROKER}/log.scrub.*: *": OURS,
     f"{BROKER}/metrics.listener: *": OURS,
+    f"{BROKER}/metrics.password.file: *": OURS,
     f"{BROKER}/follower.replication.throttled.rate: *": REPLICATION,
     f"{BROKER}/leader.replication.throttled.rate: *": REPLICATION,
     f"{BROKER}/replica.alter.log.dirs.io.max.bytes.per.second: *": REPLICATION,

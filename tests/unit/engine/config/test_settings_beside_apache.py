@@ -121,7 +121,7 @@ def test_the_tables_hold_what_apaches_hold() -> None:
     ours = catalogue.broker_settings()
     of_the_store = {name for name in set(ours) - set(rows) if name.startswith("remote.log.storage.")}
     own = {"log.flush.policy", "metrics.listener", "remote.log.fetch.cache.bytes", "ssl.mode", *of_the_store}
-    own |= {"log.scrub.interval.ms", "log.scrub.io.max.bytes.per.second"}
+    own |= {"log.scrub.interval.ms", "log.scrub.io.max.bytes.per.second", "metrics.password.file"}
     assert set(ours) - set(rows) == {*ONLY_DYNAMIC, *own}
     for name, row in rows.items():
         setting = ours[name]
