@@ -44,6 +44,7 @@ nav:
       - Running clusters:
           - guides/clusters.md
           - guides/remote.md
+          - guides/containers.md
           - guides/security.md
           - guides/monitoring.md
           - guides/upgrading.md
