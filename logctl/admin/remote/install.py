@@ -152,7 +152,7 @@ class InstallNodes(NamedTuple):
             if name in _NEED_A_STOP and seen["service"] == "active":
                 hint = f"stop the node first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
                 raise OperationFailed(f"setting `{name}` cannot be changed while the node on {host.name} runs", hint)
-        before = {key: seen[key] for key in _DECIDED if key in after}
+        before: dict[str, Any] = {key: seen[key] for key in _DECIDED if key in after}
         step = self._step(node, before, settings, unit, seen["python"])
         return Change(Resource(KIND, host.name), before, after), step
 

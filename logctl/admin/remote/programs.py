@@ -12,7 +12,7 @@ node. `build_history.py` finds the build for a rollback of all nodes.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple, NotRequired
+from typing import Any, Final, NamedTuple, NotRequired, cast
 
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -278,7 +278,7 @@ class ReplacePrograms(NamedTuple):
         (installed, _, machine), wanted, builds = self.installations[host.name], self.programs[host.name], self.builds
         arguments, executable = self.nodes.arguments(host), self.choice.executable
         source, program, previous = executable.path if executable else None, wanted.state(), installed.state()
-        forward: ReplaceArguments = {**arguments, "program": program, "previous": previous, "source": source}
+        forward = cast(ReplaceArguments, {**arguments, "program": program, "previous": previous, "source": source})
         back = forward.copy()
         back["program"], back["source"] = back.pop("previous"), None
         back_sentence = f"restart the node on {host.name}: {_change_text(wanted, installed, builds)}"
