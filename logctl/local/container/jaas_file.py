@@ -59,7 +59,7 @@ def _options(modules: Sequence[jaas.Jaas], module_name: str) -> dict[str, str]:
     """Return the options of the modules with that name; the first value of an option wins. Without a login of its own,
     a module has the first login in the section, because Java's modules share one subject."""
     login = next((module.options for module in modules if "username" in module.options), {})
-    options = {name: login[name] for name in ("username", "password") if name in login}
+    options: dict[str, str] = {name: login[name] for name in ("username", "password") if name in login}
     for module in reversed(modules):
         if module.module == module_name:
             options |= module.options
