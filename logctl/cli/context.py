@@ -60,6 +60,10 @@ class ShownContext(ListedContext):
     command_config: Annotated[str | None, "file of client properties; the context's own properties override the file"]
     properties: Annotated[dict[str, str], "client properties; for a secret, only its source, such as env:VAR"]
     nodes: Annotated[list[str], "names of the cluster's machines that this context lists for SSH access"]
+    node_fields: Annotated[
+        dict[str, dict[str, str | list[str] | dict[str, str]]],
+        "for each machine, its inventory fields after merging node_defaults; values are text, as in the file",
+    ]
 
 
 class TestedContext(TypedDict):
@@ -117,20 +121,31 @@ def list_command(_: None) -> View:
 
 @local_listing(SHOWN)
 def show_command(_: None, name: MaybeName = None) -> View:
-    """Show all fields of a context, with secrets hidden.
+    """Show all fields of a context, with secrets hidden, and each node's fields after merging node_defaults.
 
     \b
     Example:
       logctl context show local -o yaml
     """
     from logctl.admin.contexts.contexts import command_config_of, load
+    from logctl.admin.contexts.inventory import merged_fields
     from logctl.admin.contexts.properties import shown
 
     contexts = load()
     context = contexts.named(_name_or_current(name, contexts))
     properties = {key: shown(key, value) for key, value in context.properties.items()}
     more = {"command_config": command_config_of(context), "properties": properties, "nodes": list(context.nodes)}
-    return SHOWN.view([{**context_item(context, contexts), **more}])
+    nodes = merged_fields(context)
+    view = SHOWN.view([{**context_item(context, contexts), **more, "node_fields": nodes}])
+    return view._replace(footnotes=[line for node, fields in nodes.items() for line in _node_lines(node, fields)])
+
+
+def _node_lines(node: str, fields: dict[str, Any]) -> list[str]:
+    """Return a line with the node's fields, and a line for each of its settings."""
+    texts = {name: ",".join(value) if isinstance(value, list | tuple) else value for name, value in fields.items()}
+    settings = texts.pop("settings")
+    stated = " ".join(f"{name}={text}" for name, text in texts.items())
+    return [f"{node}: {stated or 'default fields'}", *(f"  {name}={text}" for name, text in settings.items())]
 
 
 def _name_or_current(name: str | None, contexts: Contexts) -> str:

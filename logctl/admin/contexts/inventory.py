@@ -69,7 +69,12 @@ class RemoteHost(NamedTuple):
 
 def hosts_of(context: Context) -> dict[str, RemoteHost]:
     """The machines of the context by name, in the file's order."""
-    return {name: _host(name, _merged(context.node_defaults, fields)) for name, fields in context.nodes.items()}
+    return {name: _host(name, fields) for name, fields in merged_fields(context).items()}
+
+
+def merged_fields(context: Context) -> dict[str, dict[str, Any]]:
+    """The fields of each machine as the file states them, merged with `node_defaults`."""
+    return {name: _merged(context.node_defaults, fields) for name, fields in context.nodes.items()}
 
 
 def _merged(defaults: Mapping[str, Any], fields: Mapping[str, Any]) -> dict[str, Any]:
