@@ -30,6 +30,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.private_folders import open_private
 from logctl.tier.names import METADATA_TOPIC
 
 if TYPE_CHECKING:
@@ -353,7 +354,7 @@ class _Thread(_Runner):
         from logctl.common.process_log import ProcessLog
         from logctl.engine.node import NodeProcess as Engine
 
-        with open(log_file, "a", encoding="utf-8") as out:
+        with open(log_file, "a", encoding="utf-8", opener=open_private) as out:
             engine = self._engine = Engine(settings, ProcessLog(out), str(log_file))
             engine.on_ready.append(self._set_ready)
             try:

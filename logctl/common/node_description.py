@@ -45,7 +45,7 @@ def publish(node: LocalNode) -> None:
     described = asdict(node)
     if node.metrics_address is None:
         del described["metrics_address"]  # earlier releases cannot read a description with this field
-    atomic_write(Path(node.log_dir) / DESCRIPTION, json.dumps(described))
+    atomic_write(Path(node.log_dir) / DESCRIPTION, json.dumps(described), 0o600)
 
 
 def withdraw(node: LocalNode) -> None:

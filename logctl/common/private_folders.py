@@ -1,20 +1,44 @@
-"""Keeps other local users out of the folders that hold a secured cluster's records."""
+"""Keeps other local users out of logctl's folders and files, whatever the umask (docs/reference/files.md)."""
 
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
 
+def make_private_folder(path: str | Path, parents_mode: int = 0o700) -> None:
+    """Create the folder with the mode 0700, and its missing parents. Existing folders keep their modes. Raises
+    OSError."""
+    folder = Path(path)
+    try:
+        folder.mkdir(0o700, exist_ok=True)
+    except FileNotFoundError:
+        for parent in reversed(folder.parents):
+            if not parent.is_dir():
+                parent.mkdir(parents_mode, exist_ok=True)
+        folder.mkdir(0o700, exist_ok=True)
+
+
+def make_log_directory(path: str | Path) -> None:
+    """Create a private folder whose parents others may enter: root may format it for a service's user."""
+    make_private_folder(path, 0o755)
+
+
+def open_private(path: str, flags: int) -> int:
+    """Open a file as the `opener` of `open`; a new file gets the mode 0600."""
+    return os.open(path, flags, 0o600)
+
+
 def close_if_unused(path: Path, *, create: bool) -> str:
     """Give a new or empty folder the mode 0700. Returns a warning if other users can still enter the folder: a folder
     with content keeps its mode, since other programs may depend on the mode."""
+    import shlex
+
     with suppress(OSError):  # the node reports a folder that it cannot use
         if create:
-            path.mkdir(mode=0o700, parents=True, exist_ok=True)
+            make_log_directory(path)
         if set(os.listdir(path)) <= {"lost+found"}:
             path.chmod(0o700)
     with suppress(OSError):

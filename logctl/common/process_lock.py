@@ -22,7 +22,7 @@ def take_lock(log_dir: Path) -> int | None:
 
     The lock belongs to the process: opening and closing the file anywhere else in it would release it.
     """
-    fd = os.open(log_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+    fd = os.open(log_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except (BlockingIOError, PermissionError):

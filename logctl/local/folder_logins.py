@@ -14,6 +14,7 @@ from typing import Final
 
 from logctl.common.errors import OperationFailed
 from logctl.common.metrics_listener import METRICS_USER, parse_address
+from logctl.common.private_folders import make_private_folder
 from logctl.local import known_folders
 from logctl.local.local_nodes import write_private
 from logctl.local.secured_folder import ADMIN
@@ -101,8 +102,7 @@ def _login(folder: Path, kind: str) -> Secret:
 
 def _write(path: Path, text: str) -> None:
     try:
-        path.parent.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        path.parent.mkdir(mode=0o700, exist_ok=True)
+        make_private_folder(path.parent)
         write_private(path, text)
     except OSError as error:
         raise OperationFailed(f"the login file {path} cannot be written: {error.strerror}") from None

@@ -15,6 +15,7 @@ from typing import Final
 
 from logctl.common import folders
 from logctl.common.node_description import DESCRIPTION, LocalNode
+from logctl.common.private_folders import make_private_folder
 from logctl.local import local_nodes
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY, read_document
 
@@ -27,8 +28,7 @@ def remember(folder: Path) -> None:
     """Best effort: a start does not depend on the link. Links to removed folders are dropped."""
     with suppress(OSError, folders.NoHome):
         links = folders.state_home() / "folders"
-        links.parent.mkdir(parents=True, exist_ok=True, mode=0o700)  # it will hold the journal
-        links.mkdir(exist_ok=True)
+        make_private_folder(links)
         link = links / f"{zlib.crc32(os.fsencode(folder.absolute())):08x}"
         for stale in [link, *(other for other in links.iterdir() if not other.exists())]:
             stale.unlink(missing_ok=True)

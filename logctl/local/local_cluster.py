@@ -155,5 +155,5 @@ def identity_of(log_dir: Path) -> dict[str, Any] | None:
 
 
 def _write(path: Path, document: dict[str, Any]) -> None:
-    mode = path.stat().st_mode & 0o777 if path.exists() else 0o666
+    mode = path.stat().st_mode & 0o777 if path.exists() else 0o600
     atomic_write(path, json.dumps(document, indent=2) + "\n", mode)

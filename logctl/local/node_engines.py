@@ -101,7 +101,7 @@ def save_engines(folder: Path, engines: NodeEngines) -> None:
     """Raises OperationFailed."""
     path = folder / ENGINES_FILE
     try:
-        atomic_write(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n")
+        atomic_write(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n", 0o600)
     except OSError as error:
         message = f"cannot save each node's engine (logctl or Apache Kafka) in {path}: {error.strerror}"
         raise OperationFailed(message) from error

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import Declined, OperationFailed
+from logctl.common.private_folders import make_private_folder
 from logctl.local import local_nodes
 from logctl.security.exposure import protocols_of
 
@@ -76,7 +77,7 @@ def password(folder: Path) -> str:
     path = folder / _FILE
     try:
         if not path.exists():
-            folder.mkdir(parents=True, exist_ok=True)
+            make_private_folder(folder)
             local_nodes.write_private(path, os.urandom(24).hex())
         return path.read_text(encoding="utf-8").strip()
     except OSError as error:

@@ -26,6 +26,7 @@ from typing import Final, NamedTuple
 
 from logctl.common import folders
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
+from logctl.common.private_folders import make_private_folder
 from logctl.common.process_lock import lock_holder, take_lock
 from logctl.local.local_nodes import write_private
 
@@ -157,9 +158,7 @@ def claimed_name(kind: str, name: str | None) -> Iterator[str]:
 
 def _lock(folder: Path) -> int | None:
     try:
-        folders.state_home().mkdir(parents=True, exist_ok=True, mode=0o700)
-        folder.parent.mkdir(exist_ok=True, mode=0o700)
-        folder.mkdir(exist_ok=True, mode=0o700)
+        make_private_folder(folder)
         return None if folder in _claimed else take_lock(folder)
     except OSError as error:
         hint = "set XDG_STATE_HOME to a writable folder"
@@ -171,7 +170,7 @@ def publish_service(service: LocalService) -> None:
     text = json.dumps(service._asdict())
     if service.state == "running" and service.cluster_id is not None and service.identity:
         folder = _cluster_folder(service.cluster_id)
-        folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+        make_private_folder(folder)
         write_private(folder / f"{_file_name(f'{service.kind} {service.identity}')}.json", text)
     write_private(service_folder(service.name) / _DESCRIPTION, text)
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common import metrics_listener
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.private_folders import make_private_folder
 from logctl.local import local_nodes, start_options
 from logctl.local.secured_folder import is_secured, make_private
 from logctl.local.start_options import StartOptions
@@ -151,7 +152,7 @@ def _differences(before: StartOptions, after: StartOptions) -> str:
 
 def make_folder(folder: Path) -> None:
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        make_private_folder(folder)
     except OSError as error:
         raise OperationFailed(
             f"cannot create the data folder {folder}: {error.strerror}", "choose another data folder with --data DIR"

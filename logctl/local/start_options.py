@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.common.metrics_listener import SETTING, parse_address
+from logctl.common.private_folders import make_private_folder
 from logctl.common.shorthands import with_synonyms
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import write_private
@@ -159,7 +160,7 @@ def save(folder: Path, options: StartOptions) -> None:
     said["nodes"] = {str(node_id): dict(own) for node_id, own in said.pop("of_nodes").items()}
     path = folder / FILE
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        make_private_folder(folder)
         write_private(path, json.dumps(said, indent=2) + "\n")
     except OSError as error:
         raise OperationFailed(f"cannot save the nodes' start options in {path}: {error.strerror}") from error

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.private_folders import make_log_directory
 from logctl.local import start_options
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, choose, given_settings, store_in
@@ -88,7 +89,7 @@ def _make_store_folder(path: Path, data: Path | None) -> None:
         hint = "give --tier a folder that is used only for tiered storage"
         raise UsageError(f"--tier: {path} is the data folder or part of a log directory", hint)
     try:
-        path.mkdir(parents=True, exist_ok=True)
+        make_log_directory(path)
     except OSError as error:
         hint = "choose another folder for tiered storage with --tier"
         raise OperationFailed(f"cannot create the folder {path} for tiered storage: {error.strerror}", hint) from None

@@ -25,6 +25,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.private_folders import make_private_folder
 
 CERTIFICATE: Final = "ca.pem"
 KEY: Final = "ca.key"
@@ -176,7 +177,7 @@ def _pem(key: ec.EllipticCurvePrivateKey) -> bytes:
 
 def _make(folder: Path) -> None:
     try:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_private_folder(folder)
     except OSError as error:
         raise OperationFailed(f"the certificate folder {folder} cannot be created: {error.strerror}") from None
 

@@ -32,7 +32,7 @@ class FolderStore:
         path, partial = self._root / key, self._root / f"{key}.{os.urandom(8).hex()}.partial"
         folders = self._folders_of(key)
         with self._faults("written"):
-            file = _create(partial, folders)
+            file = _create(partial, folders, self._root.stat().st_mode & 0o070 | 0o700)
         try:
             self._write(file, parts)
             with self._faults("written"):
@@ -121,15 +121,16 @@ class FolderStore:
             raise StoreFault(message, hint) from None
 
 
-def _create(path: Path, folders: Sequence[Path]) -> BinaryIO:
-    """Open a new file. A deletion, on any node, may remove its folders for as long as they are empty."""
+def _create(path: Path, folders: Sequence[Path], mode: int) -> BinaryIO:
+    """Open a new file. `mode`, of new folders, admits the group only if the store does. A deletion, on any node, may
+    remove the folders for as long as they are empty."""
     attempts = _CREATE_ATTEMPTS
     while True:
         try:
             for folder in folders:
                 with suppress(FileExistsError):
-                    folder.mkdir()
-            return path.open("wb")
+                    folder.mkdir(mode)
+            return open(path, "wb", opener=lambda name, flags: os.open(name, flags, mode & 0o660))
         except FileNotFoundError:
             if not (attempts := attempts - 1):
                 raise

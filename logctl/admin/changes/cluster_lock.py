@@ -15,6 +15,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, suppre
 from pathlib import Path
 
 from logctl.common.errors import Declined
+from logctl.common.private_folders import make_private_folder
 
 
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:
@@ -38,8 +39,7 @@ def only_restart_on(cluster_id: str | None, folder: Path, node_id: int) -> Itera
 @contextmanager
 def _locked(kind: str, cluster_id: str | None, folder: Path, owner: str, refusal: str, hint: str) -> Iterator[None]:
     name = re.sub(r"[^\w.-]", "_", cluster_id or "unnamed")
-    folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-    (folder / "running").mkdir(exist_ok=True, mode=0o700)
+    make_private_folder(folder / "running")
     path = folder / "running" / f"{kind}-{name}"
     file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:

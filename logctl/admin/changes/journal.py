@@ -42,6 +42,7 @@ from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.common.folders import state_home
 from logctl.common.fsync import fsync, fsync_folder
+from logctl.common.private_folders import make_private_folder
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
@@ -95,7 +96,7 @@ class Journal:
 
     def _make_folder(self) -> None:
         if not self.folder.is_dir():
-            self.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+            make_private_folder(self.folder)
 
     def _append(self, line: bytes) -> None:
         file = os.open(self.path, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)

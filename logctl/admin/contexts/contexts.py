@@ -33,6 +33,7 @@ from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_stream
 from logctl.common.folders import NoHome, config_home
+from logctl.common.private_folders import make_private_folder, open_private
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")
@@ -208,10 +209,10 @@ def changing() -> Iterator[list[Contexts]]:
     file."""
     place = path()
     try:
-        place.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_private_folder(place.parent)
         if place.parent.stat().st_mode & 0o022:
             place.parent.chmod(0o700)
-        with open(place.with_suffix(".lock"), "w", encoding="utf-8") as lock:
+        with open(place.with_suffix(".lock"), "w", encoding="utf-8", opener=open_private) as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             held = [load()]
             yield held

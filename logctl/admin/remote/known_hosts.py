@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.patterns import matches
+from logctl.common.private_folders import make_private_folder
 
 _SSH_PORT: Final = 22
 _FOR_ALL: Final = Path("/etc/ssh/ssh_known_hosts")
@@ -97,7 +98,7 @@ class KnownHosts:
         """Add a line to the user's file. Raises OperationFailed."""
         line = f"{_name(host, port)} {key.kind} {base64.b64encode(key.data).decode()}\n".encode()
         try:
-            self.own.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            make_private_folder(self.own.parent)
             file = os.open(self.own, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
             try:
                 size = os.fstat(file).st_size

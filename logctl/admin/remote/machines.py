@@ -87,16 +87,20 @@ systemctl daemon-reload
 _ADD_USER: Final = """
 set -e
 user=$1 home=$2 keystore=$3
+umask 022
 mkdir -p "$home"
 id -u "$user" >/dev/null 2>&1 ||
     useradd --system --user-group --no-create-home --home-dir "$home" --shell /usr/sbin/nologin "$user"
 [ ! -e "$keystore" ] || chown -h "$user" "$keystore"
+runuser -u "$user" -- sh -c '[ -x "$1" ] || exit 3' sh "$home" || [ $? != 3 ] ||
+    { echo "user $user cannot enter $home: give that folder and its parents the mode 0755" >&2; exit 1; }
 """
 
 _HAND_OVER: Final = """
 set -e
-old=$1 new=$2; shift 2
+old=$1 new=$2 settings=$3; shift 3
 id -u "$old" >/dev/null 2>&1 || exit 0
+[ ! -e "$settings" ] || chown --from=":$(id -g "$old")" ":$(id -g "$new")" "$settings"
 for path; do
     [ ! -e "$path" ] || chown -R -h --from="$old" "$new" "$(readlink -f "$path")"
 done
@@ -126,13 +130,15 @@ done
 _SET_UP: Final = """
 set -e
 user=$1 home=$2 python=$3 settings=$4 unit=$5 cluster=$6; shift 6
-for folder in "$home/cache"; do mkdir -p "$folder"; chown "$user" "$folder"; done
+umask 022 # the user must pass through the new parents of a log directory
+mkdir -p "$home/cache"; chmod 700 "$home/cache"; chown "$user" "$home/cache"
 while [ "$1" != -- ]; do
     mkdir -p -m 700 "$1"; chown "$user" "$1"
     [ -e "$1/meta.properties" ] || chmod 700 "$1" # the root of a new file system is open to all users
     shift
 done
 shift
+umask 077
 if systemctl is-active "$unit" >/dev/null; then
     set -- --version # a running node holds the lock of its directories, which are formatted
 else
@@ -147,6 +153,7 @@ systemctl start "$unit"
 _CHECK_SETTINGS: Final = """
 set -e
 user=$1 home=$2 python=$3 settings=$4
+umask 077
 scratch=$(mktemp -d); trap 'rm -rf "$scratch"' EXIT; chown "$user" "$scratch"
 runuser -u "$user" -- env SHIV_ROOT="$home/cache" "$python" "$home/logctl" node format --config "$settings" \\
     -c log.dirs="$scratch/logs" -c metadata.log.dir="$scratch/logs" >&2
@@ -308,7 +315,8 @@ def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArgumen
 
 
 def _hand_over(nodes: RemoteNodes, host: RemoteHost, old: str, new: str, paths: Sequence[str]) -> None:
-    run_script(nodes, host, _HAND_OVER, [old, new, *paths], f"cannot make user {new} the owner of the node's files")
+    words = [old, new, places_of(host).settings, *paths]
+    run_script(nodes, host, _HAND_OVER, words, f"cannot make user {new} the owner of the node's files")
 
 
 def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, error: OperationFailed) -> None:
@@ -409,7 +417,15 @@ def _write_files(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArgumen
         text = node_texts(nodes, host, deadline)[path]
         texts[path] = edit_unit(text, edits) if path == places.unit else edit_settings(text, edits, f"{name}:{path}")
     for path, text in texts.items():
-        last_event(nodes.upload([name], file_bytes(text), path, sudo=sudo))
+        is_new = path == places.settings and path in arguments["files"]  # the node reads it, but cannot change it
+        mode, owner = (0o640, f":{_group_id(nodes, host, arguments['run_as'])}") if is_new else (None, None)
+        last_event(nodes.upload([name], file_bytes(text), path, mode=mode, owner=owner, sudo=sudo))
+
+
+def _group_id(nodes: RemoteNodes, host: RemoteHost, user: str) -> str:
+    done = last_event(nodes.run([host.name], ["id", "-g", user]))
+    refuse_failure(done, f"cannot find the group of user {user}")
+    return done.text.strip()
 
 
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes:

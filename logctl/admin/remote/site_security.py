@@ -18,6 +18,7 @@ from logctl.admin.contexts.contexts import site_folder
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.private_folders import make_private_folder
 from logctl.local.secured_folder import ADMIN, admin_properties
 from logctl.security.secrets import Secret
 
@@ -76,7 +77,7 @@ class SiteSecurity(NamedTuple):
 
         try:
             for folder in reversed([self.folder, *self.folder.parents[:2]]):
-                folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+                make_private_folder(folder)
             if self.own_ca is not None and not (self.folder / "ca.key").exists():
                 (self.folder / "ca.key").unlink(missing_ok=True)
                 (self.folder / "ca.key").symlink_to(Path(self.own_ca, "ca.key"))

@@ -22,6 +22,7 @@ from logctl.client.span_reader import PartitionUnreadable
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, OperationFailed
 from logctl.common.folders import state_home
+from logctl.common.private_folders import make_private_folder
 from logctl.wire import records
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import uuid_text
@@ -127,8 +128,8 @@ class RestoreCheckpoint:
             return
         saved = {"after": self._after(position.ranges), **position._asdict()}
         with suppress(OSError):
-            self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            atomic_write(self._path, json.dumps(saved))
+            make_private_folder(self._path.parent)
+            atomic_write(self._path, json.dumps(saved), 0o600)
 
     def _after(self, count: int) -> list[Any] | None:
         if not count:

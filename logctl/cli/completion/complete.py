@@ -26,6 +26,7 @@ from typing import Any, Final, NamedTuple
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError
 from logctl.common.folders import NoHome, cache_home, config_home
+from logctl.common.private_folders import make_private_folder
 
 TREE: Final = Path(__file__).with_name("tree.json")
 _FRESH_S: Final = 30.0
@@ -425,5 +426,5 @@ def _read(path: Path) -> dict[str, Any]:
 
 def _write(path: Path, kept: dict[str, Any]) -> None:
     with suppress(OSError):
-        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        atomic_write(path, json.dumps(kept))
+        make_private_folder(path.parent)
+        atomic_write(path, json.dumps(kept), 0o600)

@@ -70,7 +70,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         detached = flags._replace(detach=True, timeout_s=timeout_s)
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
-        atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
+        atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o600)
         ports = _stop_open_services(folder, wanted, every=has_new_password) if logins else {}
         _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
         if logins:

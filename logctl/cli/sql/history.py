@@ -14,6 +14,7 @@ from prompt_toolkit.history import History
 from logctl.cli.shell.output import warn
 from logctl.common.files.text import reason
 from logctl.common.folders import NoHome, state_home
+from logctl.common.private_folders import make_private_folder
 
 KEPT_STATEMENTS: Final = 1000
 _READ_BYTES_MAX: Final = 4 << 20
@@ -53,7 +54,7 @@ class PrivateHistory(History):
 
 def _read_and_trim(path: Path) -> list[str]:
     """The latest statements. The file is shortened when it has twice as many, or is too large to be read whole."""
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    make_private_folder(path.parent)
     with open(path, "a+b", opener=_private) as file:
         size_bytes = file.seek(0, os.SEEK_END)
         file.seek(max(0, size_bytes - _READ_BYTES_MAX))

@@ -23,6 +23,7 @@ from typing import Any, Protocol
 
 from logctl.common.errors import LogctlError
 from logctl.common.fsync import fsync
+from logctl.common.private_folders import make_log_directory
 
 Buffer = bytes | bytearray | memoryview
 
@@ -233,7 +234,7 @@ class RealDisk:
 
     def open(self, path: str, create: bool = False) -> File:
         try:
-            return RealFile(os.open(path, os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if create else 0), 0o644), path)
+            return RealFile(os.open(path, os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if create else 0), 0o600), path)
         except OSError as error:
             if error.errno in _NOT_WRITABLE and not create:
                 with suppress(OSError):
@@ -242,7 +243,7 @@ class RealDisk:
 
     def mkdirs(self, path: str) -> None:
         try:
-            os.makedirs(path, exist_ok=True)
+            make_log_directory(path)
         except OSError as error:
             raise _fault("Creating the directory", path, error) from None
 
@@ -309,7 +310,7 @@ class RealDisk:
     def write_file(self, path: str, data: bytes, durable: bool = True) -> None:
         temporary = path + ".tmp"
         try:
-            fd = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o666)
+            fd = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
             try:
                 rest = memoryview(data)
                 while rest:

@@ -9,6 +9,7 @@ from socket import gethostname
 from typing import Any, Final
 
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.private_folders import make_log_directory
 from logctl.common.process_lock import lock_holder, take_lock
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import Disk
@@ -53,7 +54,7 @@ class LogDirSetup:
 
     def _lock(self, path: str) -> None:
         try:
-            os.makedirs(path, exist_ok=True)
+            make_log_directory(path)
             lock = take_lock(Path(path))
         except OSError as error:
             raise OperationFailed(

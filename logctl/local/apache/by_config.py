@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.private_folders import open_private
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
 from logctl.local import local_cluster, local_nodes, start_options
@@ -69,8 +70,9 @@ class ConfiguredNode(ApacheNode):
         if self._relay is None:
             return super().why_ended()
         last_lines = self._relay.drain()
-        with suppress(OSError):  # for `node status`; a full disk may be the reason for the end
-            self.paths.output.write_text(last_lines, encoding="utf-8")
+        # For `node status`. A full disk may be the reason for the end.
+        with suppress(OSError), open(self.paths.output, "w", encoding="utf-8", opener=open_private) as output:
+            output.write(last_lines)
         return why_failed(self.paths) or decisive_line(last_lines)
 
     def clean_up(self) -> None:
@@ -90,7 +92,7 @@ def start_lock_of(log_dir: Path) -> Path | None:
     if not os.path.exists(lock) and _has_files_beside(log_dir):
         return None
     try:
-        lock.open("a").close()
+        open(lock, "ab", opener=open_private).close()
     except OSError as error:
         raise OperationFailed(
             f"cannot write {lock}: {error.strerror}", "run the node as the user who owns its log directory"

@@ -29,6 +29,7 @@ from typing import Final, Protocol
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.node_description import LocalNode, publish, withdraw
+from logctl.common.private_folders import make_private_folder, open_private
 from logctl.common.process_lock import lock_holder
 from logctl.local import local_nodes
 from logctl.local.apache.layout import ApacheMember, files_of
@@ -120,8 +121,8 @@ class ApacheNodes:
     @contextmanager
     def _start_lock(self) -> Iterator[None]:
         try:
-            self._lock.parent.mkdir(parents=True, exist_ok=True)
-            lock = open(self._lock, "w")  # noqa: SIM115 - closed below
+            make_private_folder(self._lock.parent)
+            lock = open(self._lock, "w", opener=open_private)  # noqa: SIM115 - closed below
         except OSError as error:
             raise OperationFailed(
                 f"cannot use the data folder {self.data}: {error.strerror}",
@@ -449,14 +450,14 @@ def _format_from(made: Path, node: ApacheNode) -> None:
     """Format a node's directory by copying that of another node of the cluster, with new ids. Atomic."""
     partial = node.data.with_name(f"{node.data.name}.partial")
     shutil.rmtree(partial, ignore_errors=True)
-    partial.mkdir(parents=True)
+    make_private_folder(partial)
     for name in _FIRST_RECORDS:
         if (made / name).exists():
-            (partial / name).parent.mkdir(exist_ok=True)
+            make_private_folder((partial / name).parent)
             shutil.copy(made / name, partial / name)
     identity = {"version": "1", "cluster.id": node.cluster_id, "node.id": str(node.node_id)}
     lines = [f"{name}={value}\n" for name, value in (identity | {"directory.id": new_cluster_id()}).items()]
-    (partial / "meta.properties").write_text("".join(lines), encoding="utf-8")
+    local_nodes.write_private(partial / "meta.properties", "".join(lines))
     if node.data.is_dir():
         node.data.rmdir()
     partial.rename(node.data)

@@ -13,6 +13,7 @@ from logctl.common.errors import OperationFailed
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.node_description import LocalNode
 from logctl.common.ports import distinct_ports
+from logctl.common.private_folders import open_private
 from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local import local_nodes, start_options
@@ -177,7 +178,7 @@ def _log_to_files(folder: Path, node_ids: Sequence[int], log_format: str) -> Log
         for owner in [node_id] if node_id else node_ids:
             path = log_file_of(log_dir_of(folder, owner))
             try:
-                with path.open("a", encoding="utf-8") as file:
+                with open(path, "a", encoding="utf-8", opener=open_private) as file:
                     ProcessLog(file, log_format).log_event(kind, message)
             except OSError as error:
                 raise OperationFailed(f"cannot write the log file {path}: {error.strerror}") from error
@@ -205,7 +206,7 @@ def stop(nodes: Sequence[LocalNode], timeout_s: float, reporter: Reporter) -> No
 def _log_stop(node: LocalNode, message: str) -> None:
     """Append to the node's log. A node stops even if its log cannot be written."""
     if node.diary:
-        with suppress(OSError), open(node.diary, "a", encoding="utf-8") as file:
+        with suppress(OSError), open(node.diary, "a", encoding="utf-8", opener=open_private) as file:
             ProcessLog(file).log_event("stop", message)
 
 

@@ -21,6 +21,7 @@ from logctl.common.errors import OperationFailed
 from logctl.common.files.properties import escaped
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.ports import refuse_taken
+from logctl.common.private_folders import make_private_folder, open_private
 from logctl.local.apache.scripts import run_tool
 from logctl.local.jvm.jdk import java_command, java_environment, performance_flags
 from logctl.local.jvm.kafka_jars import VERSION, artifacts
@@ -199,7 +200,12 @@ class ApacheNode:
         storage = ["format", "-t", identity, "-c", properties, *(["@/dev/stdin"] if options else [])]
         lines = "".join(f"{option}\n" for option in options)
         done = run_tool(
-            "kafka.tools.StorageTool", *storage, stdin=lines, version=self.version, kafka_home=self.kafka_home
+            "kafka.tools.StorageTool",
+            *storage,
+            stdin=lines,
+            version=self.version,
+            kafka_home=self.kafka_home,
+            umask=0o077,
         )
         if done.code != 0:
             raise OperationFailed(f"Apache Kafka could not format {self.data}: {decisive_line(done.stderr)}")
@@ -211,13 +217,13 @@ class ApacheNode:
         self.refuse_taken_ports()
         paths = self.paths
         mark_start(paths.log)
-        with paths.output.open("wb" if paths.log_is_rolled else "ab") as output:
+        with open(paths.output, "wb" if paths.log_is_rolled else "ab", opener=open_private) as output:
             self.process = self._spawn(output.fileno())
 
     def _spawn(self, output: int) -> subprocess.Popen[bytes]:
         return subprocess.Popen(
             self._command(), stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
-            env=java_environment(),
+            env=java_environment(), umask=0o077,
         )  # fmt: skip
 
     def answers(self, timeout_s: float = 2.0) -> bool:
@@ -241,10 +247,10 @@ class ApacheNode:
         """Write the files that the JVM reads: its settings, and the configuration of its log."""
         paths = self.paths
         for path in (paths.properties, paths.logging, paths.output, paths.log):
-            path.parent.mkdir(parents=True, exist_ok=True)
+            make_private_folder(path.parent)
         lines = [f"{name}={escaped(value)}\n" for name, value in self.properties().items()]
         write_private(paths.properties, "".join(lines))
-        paths.logging.write_text(self._log4j_properties(), encoding="ascii")
+        write_private(paths.logging, self._log4j_properties())
 
     def _log4j_properties(self) -> str:
         paths = self.paths
@@ -286,7 +292,7 @@ _LOOK_BACK_BYTES: Final = 4 << 20
 
 def mark_start(log: Path) -> None:
     """Mark the beginning of a run, so that `why_ended` ignores earlier ones."""
-    with log.open("ab") as file:
+    with open(log, "ab", opener=open_private) as file:
         file.write(_START)
 
 

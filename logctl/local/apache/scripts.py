@@ -55,6 +55,7 @@ def run_tool(
     extra_classpath: Sequence[Path] = (),
     version: str = VERSION,
     kafka_home: Path | None = None,
+    umask: int = -1,
 ) -> ToolResult:
     """Run the class behind one of Apache's scripts, e.g. `org.apache.kafka.tools.TopicCommand`, to its end.
 
@@ -65,7 +66,7 @@ def run_tool(
     try:
         done = subprocess.run(
             [*command, main_class, *args], input=stdin, capture_output=True, text=True, timeout=timeout_s, check=False,
-            env=java_environment(),
+            env=java_environment(), umask=umask,
         )  # fmt: skip
     except subprocess.TimeoutExpired as late:
         raise DeadlineExceeded(f"Apache Kafka's tool {main_class} did not end within {timeout_s:.0f} s.") from late

@@ -19,6 +19,7 @@ from typing import Final
 from logctl.common.errors import UsageError
 from logctl.common.files import properties
 from logctl.common.node_description import LocalNode
+from logctl.common.private_folders import open_private
 from logctl.local.apache.layout import files_of
 from logctl.local.apache.node import MAIN_CLASS, ending_with_parent
 from logctl.local.jvm.jdk import java_environment
@@ -51,10 +52,10 @@ class TemporaryControllers:
         exited, self._exited = self._exited, []
         started = []
         for node in exited:
-            with suppress(OSError), files_of(Path(node.log_dir)).output.open("ab") as output:
+            with suppress(OSError), open(files_of(Path(node.log_dir)).output, "ab", opener=open_private) as output:
                 process = subprocess.Popen(
                     ending_with_parent(self._commands[node.node_id]), stdin=subprocess.DEVNULL, stdout=output,
-                    stderr=subprocess.STDOUT, start_new_session=True, env=java_environment(),
+                    stderr=subprocess.STDOUT, start_new_session=True, env=java_environment(), umask=0o077,
                 )  # fmt: skip
                 self._processes.append(process)
                 started.append(node.node_id)

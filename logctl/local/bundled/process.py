@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from logctl.common.detached import Detached
 from logctl.common.errors import OperationFailed
+from logctl.common.private_folders import open_private
 from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.local_nodes import data_flag
@@ -56,7 +57,7 @@ def start_detached(
     command += [f"--node-log={log_file}", *([f"--scratch={scratch.mark}:{scratch.path}"] if scratch else [])]
     command += [f"--settings={settings}", *(["--parent-pipe=0"] if parent_pipe is not None else [])]
     try:
-        with open(log_file, "ab") as out:
+        with open(log_file, "ab", opener=open_private) as out:
             process = subprocess.Popen(
                 command,
                 stdin=subprocess.DEVNULL if parent_pipe is None else parent_pipe,

@@ -10,12 +10,13 @@ import fcntl
 import shutil
 from pathlib import Path
 
+from logctl.common.private_folders import make_private_folder
 from logctl.local.jvm.maven import MavenRequest, Progress, copy_artifacts
 
 
 def fill_jar_folder(request: MavenRequest, lib: Path, progress: Progress | None) -> None:
     """Fetch the jars, unless the folder is complete. Raises the errors of `copy_artifacts`."""
-    lib.parent.mkdir(parents=True, exist_ok=True)
+    make_private_folder(lib.parent)
     with (lib.parent / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not lib.is_dir() or missing_jar(lib):

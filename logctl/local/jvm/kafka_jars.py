@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 
 from logctl.common import folders
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.private_folders import make_private_folder
 from logctl.local.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.local.jvm.jdk import java
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, find_maven
@@ -150,7 +151,7 @@ def register(home: Path) -> Installed:
             f"Remove the folder {folder} first, or pass --kafka-home {shlex.quote(str(home))} to each command.",
         )
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        make_private_folder(folder)
         (folder / "home").write_text(f"{home.absolute()}\n", encoding="utf-8")
     except OSError as failure:
         raise _unwritable(folder, failure) from failure

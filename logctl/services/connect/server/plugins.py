@@ -25,6 +25,7 @@ from typing import Final, NamedTuple
 
 from logctl.common import folders
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.private_folders import make_private_folder
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
 from logctl.services.connect.server import KAFKA_VERSION
 from logctl.services.connect.server.archives import unpack
@@ -170,7 +171,7 @@ def _changing(home: Path) -> Iterator[Path]:
     """Yields an empty staging folder. After a failure only Maven's pom.xml stays there, which the hint refers to."""
     staging = home / ".staging"
     try:
-        home.mkdir(parents=True, exist_ok=True)
+        make_private_folder(home)
         with (home / ".lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             shutil.rmtree(staging, ignore_errors=True)

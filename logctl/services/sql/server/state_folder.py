@@ -28,6 +28,7 @@ import duckdb
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.common.errors import OperationFailed
 from logctl.common.fsync import fsync, fsync_folder
+from logctl.common.private_folders import make_private_folder
 from logctl.common.process_lock import take_lock
 from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
@@ -49,7 +50,7 @@ _RECORD_FIELDS: Final = struct.Struct(">qii")
 def claimed_folder(state_dir: Path, cluster_id: str) -> Iterator[Path]:
     """The first folder of the cluster that no other process uses. Raises OperationFailed."""
     try:
-        state_dir.mkdir(parents=True, exist_ok=True, mode=0o700)
+        make_private_folder(state_dir)
         parent = state_dir / f"cluster-{quote(cluster_id, safe='')}"
         parent.mkdir(exist_ok=True, mode=0o700)
         for number in count(1):
