@@ -61,14 +61,17 @@ def full_volume(node: LocalNode) -> str:
 
 
 def _last_error(log: str) -> str:
-    """The last error since the node was last ready."""
     try:
         with open(log, "rb") as file:
             file.seek(max(0, os.fstat(file.fileno()).st_size - _TAIL_BYTES))
-            lines = file.read(_TAIL_BYTES).decode("utf-8", "replace").splitlines()
+            return last_error_in(file.read(_TAIL_BYTES).decode("utf-8", "replace"))
     except OSError:
         return ""
-    for line in reversed(lines):
+
+
+def last_error_in(log: str) -> str:
+    """The last error since the node was last ready, in the text of a log of either engine; empty without an error."""
+    for line in reversed(log.splitlines()):
         if error := _ERROR.match(line):
             return error[1][:_SHOWN_CHARACTERS]
         if _READY.match(line):

@@ -20,6 +20,7 @@ from logctl.admin.remote.file_edits import masked, setting_lines, unit_entries
 from logctl.admin.remote.install_request import inventory_context
 from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.machines import machines_of
+from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
 from logctl.admin.remote.node_files import EngineFlags, directories_in, places_of, start_command, unit_text
 from logctl.admin.remote.node_settings import (
     BOOTSTRAP_SERVERS,
@@ -49,6 +50,9 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
         )
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
+    for name, machine in found.machines.items():
+        for mistake in setting_mistakes(hosts[name], machine, hosts[name].settings):
+            session.cluster.warn_operator(mistake_text(mistake))
     found, hosts = _without_decommissioned(session, found), _with_present_voters(session, hosts, found)
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     items += _build_differences(hosts, builds)

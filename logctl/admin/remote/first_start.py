@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.events import RemoteDone, RemoteFailed
+from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.client.admin.quorum import describe_quorum
@@ -82,7 +83,7 @@ def wait_until_listening(
         pid, listening = _probe(nodes, host, closed)
         if pid == "0" or pid != first_pid:
             message = f"{host.name}: the process of systemd unit {host.service} ended during startup"
-            raise ServiceEnded(message, hint)
+            raise ServiceEnded(with_fatal_line(message, nodes, host), hint)
         closed = [listener for listener in closed if listener[0] not in listening]
         if not closed and watch.expired:
             return skipped

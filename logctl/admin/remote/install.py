@@ -34,6 +34,7 @@ from logctl.admin.remote.executable import LogctlExecutable, digest_of
 from logctl.admin.remote.file_edits import Edits, difference, edit_settings, edit_unit, effective, unit_entries
 from logctl.admin.remote.formatting import Formatting
 from logctl.admin.remote.machines import InstallArguments, RestoreArguments, UninstallArguments
+from logctl.admin.remote.node_checks import lost_and_found
 from logctl.admin.remote.node_files import (
     FILES,
     EngineFlags,
@@ -124,6 +125,7 @@ class InstallNodes(NamedTuple):
             if change.before != change.after:
                 pairs.append((change, step))
                 warnings += _change_warnings(node, is_running=(change.before or {})["service"] == "active")
+                warnings += self._lost_and_found(node)
             warnings += self._kept(node)
         pairs += [vote_step(node.host, node.vote_listener) for node in self.nodes if node.vote_listener]
         if not pairs:
@@ -226,6 +228,14 @@ class InstallNodes(NamedTuple):
             sentence += f", and change the owner of the node's files from {handover['from']} to {run_as}"
         undo = _undo(host, previous, handover)
         return Step("machine.install", sentence, arguments, risk, (Resource(KIND, host.name),), undo)
+
+    def _lost_and_found(self, node: PlannedNode) -> Iterator[str]:
+        """Warns once, when the directory is formatted. Raises Declined for a node that runs Apache Kafka."""
+        refusal = lost_and_found(node.host, node.machine, node.settings)
+        if refusal and self._flags(node).engine == "apache":
+            raise refusal
+        if refusal and node.formatting.directories:
+            yield f"{refusal.message}, which would prevent `logctl node switch-engine`: {refusal.hint}"
 
     def _kept(self, node: PlannedNode) -> Iterator[str]:
         """Warnings about differences from the inventory that the installation leaves."""

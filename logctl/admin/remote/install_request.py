@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
-from logctl.admin.contexts.contexts import Context, command_config_of
+from logctl.admin.contexts.contexts import Context, command_config_of, path
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.contexts.session import Session
@@ -28,6 +28,7 @@ from logctl.admin.remote.membership import (
     running_membership,
     static_voters,
 )
+from logctl.admin.remote.node_checks import mistake_text, setting_mistakes
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.node_settings import (
     BOOTSTRAP_SERVERS,
@@ -53,10 +54,10 @@ from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.properties import parse_settings
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text
+from logctl.common.identifiers import new_cluster_id
 from logctl.common.shorthands import with_synonyms
 from logctl.local.secured_folder import ADMIN
 from logctl.security.node_principal import NODE_PRINCIPAL
-from logctl.wire.primitives import uuid_text
 
 _VOTE_CHECK_S: Final = 3.0
 
@@ -128,12 +129,10 @@ def _refuse_incomplete(chosen: Sequence[RemoteHost], members: Sequence[RemoteHos
         if len(names := [other.name for other in members if other.node_id == host.node_id]) > 1:
             raise UsageError(f"{' and '.join(names)} have the same node_id {host.node_id}", "give each node its own id")
     if context.cluster_id is None:
-        import uuid
-
         raise UsageError(
             f"context {context.name} has no cluster_id, which is needed to format the log directories",
-            f"for a running cluster, run `logctl context test {context.name} --remember` to store its cluster id. "
-            f"For a new cluster, add to the context: cluster_id: {uuid_text(uuid.uuid4().bytes)}",
+            f"for a new cluster, add the line `cluster_id: {new_cluster_id()}` to context {context.name} in {path()}, "
+            f"and repeat the command; for a running cluster, run `logctl context test {context.name} --remember`",
         )
 
 
@@ -158,6 +157,9 @@ class _Site:
         self._request, self._session, self._chosen, self._members = request, session, chosen, members
         self._given = given
         self._found = self._survey()
+        for host in chosen:
+            for mistake in setting_mistakes(host, self._found.machines[host.name], host.settings):
+                raise mistake
         self._new = [host.name for host in chosen if _is_new(self._found.machines[host.name])]
         own_ca = None if request.ca is None else os.path.abspath(os.path.expanduser(request.ca))
         self.security = SiteSecurity(str(session.expected_cluster_id), own_ca)
@@ -391,7 +393,9 @@ class _Site:
 
     def warnings(self, nodes: Sequence[PlannedNode]) -> tuple[str, ...]:
         expiry = self.security.expiry_warnings() if any(node.needs_certificate for node in nodes) else ()
-        return (*self._quorum_warnings(nodes), *self._login_warnings(nodes), *expiry)
+        source = self._request.config or ""  # a file may be Apache Kafka's, so its mistakes are only warnings
+        mistakes = (error for node in nodes for error in setting_mistakes(node.host, node.machine, self._given, source))
+        return (*map(mistake_text, mistakes), *self._quorum_warnings(nodes), *self._login_warnings(nodes), *expiry)
 
     def _quorum_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
         membership = self._membership

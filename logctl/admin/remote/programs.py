@@ -42,9 +42,11 @@ from logctl.admin.remote.machines import (
     query_machine,
     run_script,
 )
+from logctl.admin.remote.node_checks import lost_and_found
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named
+from logctl.admin.remote.survey import survey_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
@@ -150,6 +152,13 @@ def _check_apache(nodes: RemoteNodes, host: RemoteHost, kafka_home: str) -> None
     run_script(nodes, host, _CHECK_APACHE, [kafka_home, places_of(host).unit], "Apache Kafka cannot run")
 
 
+def _refuse_lost_and_found(nodes: RemoteNodes, host: RemoteHost, flags: EngineFlags) -> None:
+    if flags.engine == "apache":
+        machine = survey_of(nodes, host)
+        if refusal := lost_and_found(host, machine, machine.settings):
+            raise refusal
+
+
 def _tier_warnings(cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags: EngineFlags) -> tuple[str, ...]:
     """Raises Declined if the node could not read remote segments with these flags."""
     path = places_of(host).settings
@@ -206,6 +215,7 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
             chosen = {name: program._replace(executable=digest) for name, program in chosen.items()}
         for host in machines.hosts:
             installed, wanted = installations[host.name], chosen[host.name]
+            _refuse_lost_and_found(nodes, host, wanted.flags)
             if wanted.flags.kafka_home is not None:
                 _check_apache(nodes, host, wanted.flags.kafka_home)
             if wanted.flags != installed.program.flags:
@@ -401,6 +411,7 @@ def _check_step(session: Session, nodes: RemoteNodes, arguments: ReplaceArgument
     host = host_named(nodes, arguments["node"])
     installed = installation_of(nodes, host)
     if installed.program.flags != wanted.flags:
+        _refuse_lost_and_found(nodes, host, wanted.flags)
         _tier_warnings(session.cluster, nodes, host, wanted.flags)
     if installed.program != wanted and wanted.flags.engine == "logctl":
         holder = (

@@ -17,6 +17,7 @@ from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
+from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
 from logctl.admin.remote.nodes import RemoteNodes
@@ -83,8 +84,9 @@ class RemoteService:
             raise self._failure("exited unexpectedly")
 
     def _failure(self, problem: str) -> OperationFailed:
+        message = f"{self.host.name}: systemd unit {self.host.service} {problem} after its restart"
         return OperationFailed(
-            f"{self.host.name}: systemd unit {self.host.service} {problem} after its restart",
+            with_fatal_line(message, self.nodes, self.host),
             f"no further node was stopped; read the node's log with `logctl node logs {self.host.name}`",
         )
 

@@ -34,13 +34,15 @@ found = {"settings_text": read(settings), "unit_text": read(unit), "truststore":
 found.update(has_keystore=os.path.exists(keystore), has_records=False, has_dynamic_voters=False)
 found.update(units=[os.path.basename(path) for path in glob.glob(glob.escape(home) + "/*.service")])
 found.update(is_decommissioned=found["settings_text"] is None and os.path.exists(removed))
-found.update(cluster_id=None, directory_id=None, directories={}, owners={}, open_modes={})
+found.update(cluster_id=None, directory_id=None, directories={}, owners={}, open_modes={}, with_lost_and_found=[])
 own = [path.strip() for text in values(r"log\.dirs?|metadata\.log\.dir", found["settings_text"])
        for path in text.split(",")]
 for directory in own + directories:
     meta, log = read(directory + "/meta.properties"), directory + "/__cluster_metadata-0/"
     state = "not formatted" if os.path.isdir(directory) else "missing"
     found["directories"][directory] = state if meta is None else "formatted"
+    if os.path.isdir(directory + "/lost+found"):
+        found["with_lost_and_found"].append(directory)
     if meta is not None:
         found["owners"][directory] = owner(directory + "/meta.properties")
         if os.stat(directory).st_mode & 0o001:
@@ -77,6 +79,7 @@ class MachineSurvey(NamedTuple):
     directories: Mapping[str, str] = {}
     owners: Mapping[str, str] = {}
     open_modes: Mapping[str, str] = {}
+    with_lost_and_found: Sequence[str] = ()
 
     def unformatted(self, paths: Sequence[str]) -> tuple[str, ...]:
         return tuple(path for path in paths if self.directories.get(path, "formatted") != "formatted")

@@ -87,20 +87,29 @@ class Settings:
     def of(cls, entries: Iterable[ConfigFileEntry]) -> Settings:
         """Checks every entry; a later entry of one name wins. Raises UsageError with the entry's place."""
         settings = cls({})
-        known = catalogue.broker_settings()
         for entry in config_providers.resolved(settings._last_of_each(entries)):
-            name = SHORTHANDS.get(entry.name, entry.name)
-            setting = known.get(name)
-            if setting is not None:
-                settings._take(setting, entry)
-            elif name.startswith(LISTENER_PREFIX):
-                settings._take_for_listener(name.lower(), entry)
-            elif name.startswith(PLUGIN_PREFIXES):
-                settings._of_plugins[name] = entry
-            else:
-                settings._pass_over(entry)
+            settings._add(entry)
         settings._check_together()
         return settings
+
+    @classmethod
+    def check_alone(cls, entry: ConfigFileEntry) -> None:
+        """Checks the name, and a value that names no config provider. Raises UsageError."""
+        name = SHORTHANDS.get(entry.name, entry.name)
+        if "${" not in entry.text or setting_behind(name) is None:
+            cls({})._add(entry)
+
+    def _add(self, entry: ConfigFileEntry) -> None:
+        name = SHORTHANDS.get(entry.name, entry.name)
+        setting = catalogue.broker_settings().get(name)
+        if setting is not None:
+            self._take(setting, entry)
+        elif name.startswith(LISTENER_PREFIX):
+            self._take_for_listener(name.lower(), entry)
+        elif name.startswith(PLUGIN_PREFIXES):
+            self._of_plugins[name] = entry
+        else:
+            self._pass_over(entry)
 
     def _last_of_each(self, entries: Iterable[ConfigFileEntry]) -> list[ConfigFileEntry]:
         last: dict[str, ConfigFileEntry] = {}

@@ -23,10 +23,8 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.shorthands import SHORTHANDS
-from logctl.engine.config import catalogue
+from logctl.common.private_folders import make_private_folder
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.config.settings import PLUGIN_PREFIXES
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.local import node_identity, start_options
 from logctl.local.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment
@@ -35,6 +33,7 @@ from logctl.local.bundled.settings import between_nodes
 from logctl.local.jvm.kafka_jars import VERSION, check_version
 from logctl.local.local_nodes import apache_file, log_dir_of, write_private
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
+from logctl.local.setting_checks import check_apache_name
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE
 from logctl.tier.names import URL_SETTING
@@ -186,7 +185,7 @@ def _layout(document: dict[str, Any]) -> ApacheLayout:
 def save(data: Path, layout: ApacheLayout) -> None:
     """Save the layout."""
     path = data / APACHE_FOLDER / APACHE_MEMORY
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_private_folder(path.parent)
     if not (data / start_options.FILE).exists():  # then the options may be in this file, as older versions wrote them
         start_options.save(data, start_options.load(data))
     document = {name: getattr(layout, name) for name in _SAVED_FIELDS}
@@ -357,26 +356,16 @@ def _with_quorum_ports(before: ApacheLayout, free_port: FreePort) -> ApacheLayou
 
 def given(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
     """The given settings by name; Apache Kafka checks their values. Raises UsageError."""
-    known = catalogue.broker_settings()
     settings = {entry.name: entry.text for entry in entries}
     for entry in entries:
         is_of_secure = entry.name == "listener.security.protocol.map" or entry[:2] == ("ssl.mode", "require")
         is_kept = is_own_tier_setting(entry.name) and not entry.place.startswith("-c ")
         if (is_of_secure and _is_secured(settings)) or is_kept or entry.name == URL_SETTING:
             continue
-        setting = known.get(SHORTHANDS.get(entry.name, entry.name))
         if entry.name in _SET_BY_LAYOUT:
             raise UsageError(
                 f"{entry.place}: {entry.name} is set by `logctl up` and cannot be overridden",
                 "to choose all settings yourself, run `logctl node start --engine apache --config FILE`",
             )
-        if setting is not None and "o" in setting.marks:
-            raise UsageError(
-                f"{entry.place}: {entry.name} is a setting of the bundled engine only (logctl's own broker), "
-                "not of Apache Kafka"
-            )
-        is_plugin = entry.name.startswith((LISTENER_PREFIX, *PLUGIN_PREFIXES))
-        near = "" if setting or is_plugin else catalogue.similar(entry.name, known)
-        if near:
-            raise UsageError(f"{entry.place}: there is no setting {entry.name!r}", f"did you mean the setting {near}?")
+        check_apache_name(entry)
     return settings

@@ -51,6 +51,7 @@ class Machine:
         (folder / "systemd").mkdir()
         server.program("systemctl", SYSTEMCTL.format(folder=folder / "systemd"))
         server.program("runuser", 'shift 3; exec "$@"')
+        server.program("sh", 'umask 027; exec /bin/sh "$@"')  # as on a hardened machine
         server.program("python3", f'exec {sys.executable} "$@"')
         config = folder / "node.properties"
         config.write_text(
@@ -87,17 +88,30 @@ def test_a_node_is_installed_found_installed_and_taken_back(machine: Machine) ->
     assert f"install {machine.home}/logctl (" in shown.out
     assert not machine.home.exists()
 
-    machine.data.mkdir()
+    (machine.data / "lost+found").mkdir(0o700, parents=True)
     machine.data.chmod(0o755)  # as the root of a new file system
     done = run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60")
     assert done.code == 0, done.err
-    assert machine.data.stat().st_mode & 0o777 == 0o700
+    assert f"{machine.data}/lost+found" in done.err
+    modes = {file.name: file.stat().st_mode & 0o777 for file in (machine.home.parent, *machine.home.parent.rglob("*"))}
+    assert modes == {"opt": 0o755, "logctl": 0o755, "cache": 0o700, "logctl.service": 0o644, "logctl.properties": 0o640}
+    assert {file.stat().st_mode & 0o077 for file in (machine.data, *machine.data.glob("*/*.log"))} == {0}
+    switch = run_command("node", "switch-engine", "--to", "apache", "--kafka-home", "/nowhere", "--dry-run")
+    assert (switch.code, f"{machine.data}/lost+found" in switch.err) == (5, True), switch.err
     assert "\nUMask=0077\n" in (machine.home / "logctl.service").read_text()
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
     assert run_command("context", "test", "-o", "json").json["contexts"][0]["cluster_id"] == CLUSTER
 
     again = run_command("node", "install", "1", *machine.flags)
     assert (again.code, "nothing to do" in again.err) == (0, True)
+
+    inventory = path().read_text()
+    path().write_text(inventory.replace("node_id: 1,", "node_id: 1, settings: {log.retention.huors: 1},"))
+    refused, compared = run_command("node", "install", "1", *machine.flags), run_command("node", "diff")
+    assert (refused.code, compared.code) == (2, 0)
+    assert ("log.retention.hours" in refused.err, "log.retention.hours" in compared.err) == (True, True)
+    assert run_command("node", "restart", "1", "--blocking", "--dry-run").code == 0
+    path().write_text(inventory)
 
     machine.data.chmod(0o755)
     rows = run_command("node", "diff", "-o", "json").json["differences"]
@@ -265,7 +279,7 @@ def test_what_is_missing_is_found_before_connecting(machine: Machine, tmp_path: 
     assert (done.code, "ssl.key.password is a secret" in done.err) == (2, True)
     path().write_text(path().read_text().replace(f"    cluster_id: {CLUSTER}\n", ""))
     done = run_command("node", "install", "kafka-1", *machine.flags)
-    assert (done.code, "add to the context: cluster_id: " in done.err) == (2, True)
+    assert (done.code, "`cluster_id: " in done.err) == (2, True)
 
 
 # -- the files of a node -----------------------------------------------------------------------------------------------
