@@ -70,13 +70,16 @@ def certificate_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator
             f"clients will refuse TLS connections to {brokers_text(days)}",
             hint=found[0].hint,
             effects=effects_of(found),
-            remedies=[read_remedy("renew the certificates", ["tls", "init", "--replace", "--dir", _tls_dir(evidence)])],
+            remedies=[read_remedy("renew the certificates", _renewal(evidence))],
         )
 
 
-def _tls_dir(evidence: Evidence) -> str:
-    """The certificates of local nodes lie beside their log directories."""
-    return next((str(PurePath(node.log_dir).with_name("tls")) for node in evidence.local.values()), "DIR")
+def _renewal(evidence: Evidence) -> list[str]:
+    """Return the command that renews the certificates. Those of local nodes lie beside their log directories."""
+    if evidence.machines:
+        return ["node", "renew-certificates"]
+    folder = next((str(PurePath(node.log_dir).with_name("tls")) for node in evidence.local.values()), "DIR")
+    return ["tls", "init", "--replace", "--dir", folder]
 
 
 def compaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:

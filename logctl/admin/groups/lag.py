@@ -373,16 +373,23 @@ def look_into(
 
 
 def oldest_unread(
-    cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
+    cluster: Cluster,
+    ends: Mapping[Position, int],
+    failures: dict[str, LogctlError],
+    deadline: Deadline,
+    *,
+    single_rounds: int = 0,
 ) -> dict[Position, OldestUnread]:
-    """The first record between each position and its end. What cannot be read is left out, and joins the failures."""
+    """The first record between each position and its end. What cannot be read is left out, and joins the failures.
+    `single_rounds`: as for `glance`, in total."""
     from logctl.admin.records.sample import Span, glance
 
     found: dict[Position, OldestUnread] = {}
     waves = [{position: Span(position[2], end) for position, end in ends.items()}]
     while waves:
         wave, left = _first_of_each(waves.pop())
-        seen = glance(cluster, wave, deadline)
+        seen = glance(cluster, wave, deadline, single_rounds=single_rounds)
+        single_rounds = max(0, single_rounds - max(map(len, cluster.by_leader(wave).values()), default=0))
         for place, glanced in seen.found.items():
             oldest = glanced.records[0].timestamp if glanced.records else -1
             is_known = record_age_ms(oldest, int(time.time() * 1000)) is not None

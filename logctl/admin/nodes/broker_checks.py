@@ -166,6 +166,7 @@ def expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterat
             "machines, or `logctl tls init --replace --dir DIR`, where DIR is the folder of the certificates"
         )
         severity = FindingSeverity.WARNING if days < 7 else FindingSeverity.INFO
+        severity = FindingSeverity.CRITICAL if days < 1 else severity
         yield finding_of(severity, f"broker {broker}", f"the broker's TLS certificate expires in {left}", hint)
 
 

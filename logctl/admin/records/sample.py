@@ -7,6 +7,9 @@ batches: the first partition of a request gets its first batch whatever its size
 limit, and nothing when not even the first batch does. So what is left open is asked again, with a limit eight times
 larger, the partition that got nothing in front; every round settles at least one partition of each leader.
 
+So the only way to fetch no more than one batch is a request for one partition with the smallest limit. A caller whose
+traffic should stay small asks for some such rounds first.
+
 Reading is committed: control batches and records of aborted transactions are passed over, and where nothing else lies
 between the offset and the end, there is nothing to read there.
 """
@@ -77,8 +80,11 @@ class _Open:
         return len(self.records) >= self.span.limit or self.reached >= self.span.end
 
 
-def glance(cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline) -> SampledPartitions:
-    """Look at every span; leaders must be known to `cluster`, those that moved are found again."""
+def glance(
+    cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline, *, single_rounds: int = 0
+) -> SampledPartitions:
+    """Look at every span; leaders must be known to `cluster`, those that moved are found again. `single_rounds`: at
+    most this many rounds fetch a single batch from each leader."""
     pending = {place: _Open(span) for place, span in wanted.items()}
     seen = SampledPartitions({}, {})
     trouble: dict[TopicPartition, LogctlError] = {}
@@ -90,7 +96,15 @@ def glance(cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: De
         if not pending or deadline.expired:
             break
         before = {place: (one.reached, one.bytes) for place, one in pending.items()}
-        trouble = _round(cluster, pending, seen, deadline)
+        if single_rounds:
+            firsts = (places[0] for places in cluster.by_leader(pending).values())
+            cursors = [FetchCursor(place, pending[place].reached, max_bytes=1) for place in firsts]
+            trouble = _round(cluster, cursors, pending, seen, deadline)
+            has_advanced = any(sample.reached > before[place][0] for place, sample in pending.items())
+            single_rounds = single_rounds - 1 if has_advanced and not trouble else 0
+            continue
+        cursors = [FetchCursor(place, sample.reached, max_bytes=sample.bytes) for place, sample in pending.items()]
+        trouble = _round(cluster, sorted(cursors, key=lambda cursor: -cursor.max_bytes), pending, seen, deadline)
         if not trouble and before == {place: (one.reached, one.bytes) for place, one in pending.items()}:
             trouble = {place: _no_records(place) for place in pending}
         if trouble and patience.expired:
@@ -112,6 +126,12 @@ def sampled_bytes(cluster_id: str | None, broker: int) -> dict[str, int]:
         return dict(_sampled_bytes.get((cluster_id, broker), {}))
 
 
+def sampled_total_bytes(cluster_id: str | None) -> int:
+    """Return the bytes of batches that all samples of this process have fetched from the cluster."""
+    with _sampled_lock:
+        return sum(sum(by_topic.values()) for (owner, _), by_topic in _sampled_bytes.items() if owner == cluster_id)
+
+
 def _count(cluster: Cluster, answers: Mapping[TopicPartition, Any]) -> None:
     with _sampled_lock:
         for partition, answer in answers.items():
@@ -120,11 +140,13 @@ def _count(cluster: Cluster, answers: Mapping[TopicPartition, Any]) -> None:
 
 
 def _round(
-    cluster: Cluster, pending: dict[TopicPartition, _Open], seen: SampledPartitions, deadline: Deadline
+    cluster: Cluster,
+    cursors: list[FetchCursor],
+    pending: dict[TopicPartition, _Open],
+    seen: SampledPartitions,
+    deadline: Deadline,
 ) -> dict[TopicPartition, LogctlError]:
     """Ask each leader once; answers what went wrong and may go right in a moment."""
-    cursors = [FetchCursor(partition, sample.reached, max_bytes=sample.bytes) for partition, sample in pending.items()]
-    cursors.sort(key=lambda cursor: -cursor.max_bytes)
     answers, trouble, _ = fetch_once(cluster, cursors, _FETCH, deadline.at_most(deadline.left_s / 2))
     _count(cluster, answers)
     for partition, answer in answers.items():

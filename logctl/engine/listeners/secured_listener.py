@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from logctl.common.errors import UsageError
@@ -41,6 +42,16 @@ class SecuredListener:
             self.certificates = own_certificates(own.tls()) if own.has_tls else []
         except UsageError as error:
             raise UsageError(f"listener {self.name}: {error.message}", error.hint) from None
+
+    @cached_property
+    def certificate_expiry_s(self) -> int | None:
+        """When the first of the listener's certificates expires, in seconds since 1970. None without TLS."""
+        if not self.certificates:
+            return None
+        from cryptography import x509
+
+        ends = (x509.load_der_x509_certificate(der).not_valid_after_utc for der in self.certificates)
+        return int(min(ends).timestamp())
 
     def connection(self, server: Server, sock: socket.socket, peer: Peer) -> SecuredConnection:
         return SecuredConnection(server, sock, peer, self)

@@ -27,8 +27,17 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
         "kafka_server_socket_server_metrics_connection_count", "gauge", "Open connections.", ("listener",)
     )
     connections.rows += [((listener,), count) for listener, count in open_counts.items()]
+    expiries = Family(
+        "logctl_listener_certificate_expiry_timestamp_seconds",
+        "gauge",
+        "When the listener's TLS certificate expires.",
+        ("listener",),
+    )
+    for name, secured in server.secured.items():
+        expiries.add(secured.certificate_expiry_s, name)
     return [
         connections,
+        expiries,
         Family("kafka_network_socketserver_networkprocessoravgidle_percent", "gauge", idle).add(idle_ratio),
         Family("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", "gauge", idle).add(idle_ratio),
         counter("connections_accepted", "Accepted connections.", totals.connections_accepted),

@@ -37,6 +37,10 @@ _NODE: Final = "{{ or $labels.node $labels.broker $labels.instance }}"
 _SERVICE: Final = "{{ or $labels.local_service $labels.instance }}"
 _VOLUME: Final = "The volume of {{ or $labels.log_dir $labels.path }} on node " + _NODE
 _MISSING_BROKERS: Final = 'logctl_health_findings{@exporter, check="missing-brokers", severity="warning"}'
+_CERTIFICATE_DAYS: Final = "(logctl_listener_certificate_expiry_timestamp_seconds{@node} - time()) / 86400"
+_CERTIFICATE: Final = "The TLS certificate of listener {{ $labels.listener }} on node " + _NODE
+_WITH_OWN_ALERT: Final = "missing-brokers|under-replicated|at-min-isr|full-log-dirs|lagging-quorum|quorum-voters"
+"""The health checks whose warnings another rule reports."""
 _UNLESS_NODE_DOWN: Final = "unless on (cluster) up{@node} == 0"
 
 
@@ -136,6 +140,26 @@ _ALERTS: Final = (
         "CriticalHealthFinding", "critical", MEDIUM,
         'max by (@cluster, check) (logctl_health_findings{@exporter, severity="critical"})', "> 0",
         "Number of critical findings of the health check {{ $labels.check }}: {{ $value }}",
+    ),
+    AlertRule(
+        "LastingHealthWarning", "warning", LONG,
+        "max by (@cluster, check) "
+        f'(logctl_health_findings{{@exporter, severity="warning", check!~"{_WITH_OWN_ALERT}"}})', "> 0",
+        "Number of warnings of the health check {{ $labels.check }}: {{ $value }}",
+    ),
+    AlertRule(
+        "QuorumAtRisk", "warning", LONG,
+        'max by (@cluster) (logctl_health_findings{@exporter, severity="warning", '
+        'check=~"lagging-quorum|quorum-voters"})', "> 0",
+        "A member of the metadata quorum is behind, or the quorum has too few voters", "logctl cluster quorum CLUSTER",
+    ),
+    AlertRule(
+        "CertificateExpiring", "warning", MEDIUM, _CERTIFICATE_DAYS, "< 21 >= 2",
+        _CERTIFICATE + ' expires in {{ $value | printf "%.0f" }} days',
+    ),
+    AlertRule(
+        "CertificateAboutToExpire", "critical", MEDIUM, _CERTIFICATE_DAYS, "< 2",
+        _CERTIFICATE + " expires within 2 days, or has expired",
     ),
     AlertRule(
         "ClusterUnreachable", "critical", MEDIUM, "max by (@cluster) (logctl_exporter_up{@exporter})", "== 0",

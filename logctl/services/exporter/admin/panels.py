@@ -56,7 +56,9 @@ def _top(query: str) -> str:
 
 _REQUEST_TIME: Final = "logctl_request_duration_seconds"
 _FIRING: Final = 'ALERTS{cluster="$cluster", alertname=~"Logctl.+", alertstate="firing"}'
-_FINDINGS: Final = "max by (severity, check, subject) (logctl_health_finding{@exporter})"
+_FINDINGS: Final = "max by (severity, check, subject, outcome) (logctl_health_finding{@exporter})"
+_EXPORTER_BYTES: Final = _rate("logctl_exporter_fetched_bytes_total", selection="@exporter")
+_CONSUMED: Final = f"clamp_min({_of_topics('bytesout')} - ({_EXPORTER_BYTES} or vector(0)), 0)"
 
 _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
     "Overview": (
@@ -67,7 +69,7 @@ _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         _stat("Offline partitions", cluster_counts.OFFLINE, _ZERO_OR_RED),
         _stat("Under min ISR", cluster_counts.UNDER_MIN_ISR, _ZERO_OR_RED),
         _stat("Under-replicated", cluster_counts.UNDER_REPLICATED, _ZERO_OR_ORANGE),
-        _stat("Size on disk", "sum(max by (topic) (logctl_topic_all_replicas_size_bytes{@exporter}))", unit="bytes"),
+        _stat("Size on disk", "sum(max by (broker) (logctl_broker_logs_size_bytes{@exporter}))", unit="bytes"),
         GrafanaPanel("table", "Firing alerts", "none", {"Alerts": f"count by (severity, alertname) ({_FIRING})"}),
         GrafanaPanel(
             "table", "Health findings", "none", {"Findings": _FINDINGS},
@@ -79,7 +81,10 @@ _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
             "Records produced", "cps", {"{{topic}}": _top(_of_topics("messagesin", "topic"))},
             "Records produced per second, for the ten busiest topics.",
         ),
-        _graph("Throughput", "binBps", {"produced": _of_topics("bytesin"), "consumed": _of_topics("bytesout")}),
+        _graph(
+            "Throughput", "binBps", {"produced": _of_topics("bytesin"), "consumed": _CONSUMED},
+            "Bytes per second, without the batches that the exporter fetches to measure lag.",
+        ),
         _graph(
             "Topic size", "bytes", {"{{topic}}": _top("max by (topic) (logctl_topic_size_bytes{@exporter})")},
             "The ten largest topics, by the size of their leader replicas on local disk.",

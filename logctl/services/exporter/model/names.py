@@ -48,6 +48,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_topic_partition_size_bytes": (_PARTITION, "Size of the partition's local log on its leader."),
     "logctl_topic_size_bytes": (_TOPIC, "Size of the topic's local logs, counting only the leader replicas."),
     "logctl_topic_all_replicas_size_bytes": (_TOPIC, "Bytes in the topic's local logs, counting all replicas."),
+    "logctl_broker_logs_size_bytes": (("broker",), "Bytes in the broker's local logs of the exported topics."),
     "logctl_log_dir_total_bytes": (_LOG_DIR, "Total size in bytes of the disk volume that holds the log directory."),
     "logctl_log_dir_usable_bytes": (_LOG_DIR, "Free space on the volume of the log directory."),
     "logctl_health_verdict": (
@@ -59,8 +60,8 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         "Number of problems that the health check found; absent if the check could not run.",
     ),
     "logctl_health_finding": (
-        ("check", "severity", "subject"),
-        "Number of problems that the health check found, per affected resource such as a topic.",
+        ("check", "severity", "subject", "outcome"),
+        "Number of findings of the health check, per affected resource. The outcome is 'found' or 'could not run'.",
     ),
     "logctl_node_build_info": (
         ("node_id", *BUILD_LABELS),
@@ -75,6 +76,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_exporter_errors_total": (
         _PART,
         "Number of times the exporter could not read this category of metrics (such as offsets) completely.",
+    ),
+    "logctl_exporter_fetched_bytes_total": (
+        (),
+        "Bytes of records that the exporter fetched to measure lag. Brokers count them as consumed.",
     ),
     "logctl_exporter_last_success_timestamp_seconds": (
         _PART,

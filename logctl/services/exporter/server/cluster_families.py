@@ -77,7 +77,13 @@ def size_families(topics: Mapping[str, Topic], view: ClusterView, lines: Partiti
     for directory in found:
         total.add(directory.total_bytes, directory.broker, directory.path)
         usable.add(directory.usable_bytes, directory.broker, directory.path)
-    return [partitions, leaders, replicas, total, usable]
+    by_broker: dict[int | None, int] = dict.fromkeys((directory.broker for directory in found), 0)
+    for (broker, name, _), size_bytes in logs.items():
+        by_broker[broker] += size_bytes if name in topics else 0
+    brokers = family("logctl_broker_logs_size_bytes")
+    for broker, size_bytes in by_broker.items():
+        brokers.add(size_bytes, str(broker))
+    return [partitions, leaders, replicas, brokers, total, usable]
 
 
 def health_families(health: TimedHealth) -> list[Family]:
@@ -94,7 +100,10 @@ def health_families(health: TimedHealth) -> list[Family]:
         for severity in FindingSeverity:
             by_check.add(counts[check, severity], check, severity.value)
     by_subject = family("logctl_health_finding")
-    by_subject.rows += Counter((found.check, found.severity.value, found.subject) for found in findings).items()
+    by_subject.rows += Counter(
+        (found.check, found.severity.value, found.subject, "could not run" if found.obstacle else "found")
+        for found in findings
+    ).items()
     partitions = family("logctl_health_partitions")
     for check in (check for check in _COUNTED_CHECKS if check in health.checks and check not in hindered):
         partitions.add(sum(finding.partitions for finding in findings if finding.check == check), check)

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Mapping
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.records.sample import sampled_total_bytes
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family
@@ -50,6 +51,8 @@ class ClusterExporter:
             self._topics, self._sized = reading.topics, None
             self._topic_families = topic_families(reading.topics, lines)
         if reading.metadata is not None:
+            fetched_bytes = sampled_total_bytes(reading.metadata.cluster_id)
+            found.append(family("logctl_exporter_fetched_bytes_total").add(fetched_bytes))
             found += broker_families(reading.metadata) + self._topic_families
             found += offset_families(reading.topics, reading.ends, lines)
         if reading.commits is not None and reading.lags is not None:

@@ -21,6 +21,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError
 
 _RENEW_AFTER_S: Final = 60.0
+_SINGLE_ROUNDS: Final = 32
+"""Positions on each broker that cost one batch and one round trip each. Further positions share their requests."""
 
 
 class UnreadRecords(NamedTuple):
@@ -88,7 +90,7 @@ class TimeLagReader:
     def _fetch(
         self, cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
     ) -> None:
-        found = oldest_unread(cluster, ends, failures, deadline)
+        found = oldest_unread(cluster, ends, failures, deadline, single_rounds=_SINGLE_ROUNDS)
         for position, end in ends.items():
             self._fetched.pop(position, None)
             oldest = found.get(position)

@@ -189,7 +189,8 @@ def test_a_client_above_its_quota_shows_and_then_every_name_of_the_page_is_serve
         name: (kind, set((read.select(name) or read.select(f"{name}_sum"))[0].labels))
         for name, kind in read.kinds.items()
     }
-    assert served == documented("Nodes", "Process")
+    with_tls = {"logctl_listener_certificate_expiry_timestamp_seconds": ("gauge", {"listener"})}
+    assert served | with_tls == documented("Nodes", "Process")
 
 
 def test_a_log_that_is_not_open_has_its_size_until_it_grows(node):

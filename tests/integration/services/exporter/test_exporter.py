@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 import socket
+from contextlib import closing
 from pathlib import Path
 
 import pytest
+from kafka import KafkaProducer
 from support.clients.committed import Committed
 from support.clients.scrape import Scrape, get, scrape
 from support.clusters.node import running_node
@@ -57,6 +59,23 @@ def test_up_starts_the_exporter_with_the_login_of_a_secured_node(folder: Path) -
     started = logctl("up", "--detach", "--port", 0, "--secure", "--with", "metrics", "--metrics-port", 0, *PATIENT)
     assert "the metrics service needs no login" in started.err
     wait_until(lambda: scrape(service_named("metrics").url).value("kafka_brokers") == 1, "a broker", PATIENCE_S)
+    node = scrape(re.search(r"http://[\d.:]+/metrics", started.err + started.out)[0])
+    [expiry] = node.select("logctl_listener_certificate_expiry_timestamp_seconds")
+    assert expiry.value * 1000 == logctl("context", "test", "-o", "json").json["contexts"][0]["certificate_until_ms"]
+
+
+def test_the_age_of_a_lag_costs_one_batch_for_each_partition(folder: Path, tmp_path: Path) -> None:
+    with running_node(tmp_path / "node") as node:
+        assert run_command("topic", "create", "orders", "--partitions", "4", "-b", node.address).code == 0
+        with closing(KafkaProducer(bootstrap_servers=node.address)) as producer:
+            for number in range(40):
+                producer.send("orders", b"x" * 1000, partition=number % 4).get(PATIENCE_S)
+        Committed(node.address, "billing").put("orders", dict.fromkeys(range(4), 1))
+        metrics = Scrape(run_command("metrics", "show", "-b", node.address).out)
+    assert len(metrics.select("logctl_consumergroup_lag_seconds")) == 4
+    assert metrics.value("logctl_broker_logs_size_bytes", broker="1") == metrics.total("logctl_topic_size_bytes")
+    batch_bytes = metrics.value("logctl_topic_size_bytes", topic="orders") / 40
+    assert metrics.value("logctl_exporter_fetched_bytes_total") == 4 * batch_bytes
 
 
 def test_missing_rights_leave_out_their_parts(folder: Path, tmp_path: Path) -> None:
@@ -86,5 +105,6 @@ def test_missing_rights_leave_out_their_parts(folder: Path, tmp_path: Path) -> N
     assert not [name for name in metrics.kinds if name.endswith(("lag_seconds", "_bytes"))]
     assert metrics.select("logctl_health_verdict") == []
     assert metrics.select("logctl_health_findings", check="full-log-dirs") == []
+    assert metrics.value("logctl_health_finding", check="full-log-dirs", outcome="could not run") == 1
     assert metrics.value("logctl_health_findings", check="offline-partitions", severity="critical") == 0
     assert [again.value("logctl_exporter_complete", part=part) for part in ("groups", "time_lag")] == [0, 0]

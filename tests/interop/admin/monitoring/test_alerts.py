@@ -25,6 +25,9 @@ TARGETS = {
     "s": 'logctl_role="service", instance="s:9400", local_service="sql"',
 }
 
+EXPIRY = 'n1 logctl_listener_certificate_expiry_timestamp_seconds listener="INTERNAL"'
+DAY_S = 86_400
+
 # "TARGETS METRIC LABELS" -> a constant, or START+STEP for each 15 s. The group `old` was abandoned with unread records.
 # A reassignment adds a replica to the topic `moving`.
 IDLE = {
@@ -47,6 +50,7 @@ IDLE = {
     **{f'n1 {TOPIC}{kind}requests_total topic="t"': "7" for kind in ("failedproduce", "totalproduce")},
     **{f'n1 {TOPIC}{kind}requests_total topic="t"': "7" for kind in ("failedfetch", "totalfetch")},
     "n1 logctl_tier_backlog_bytes": "0",
+    EXPIRY: str(22 * DAY_S),
     "n1 logctl_tier_uploaded_segments_total": "5",
     'e1,e2 kafka_topic_partition_under_replicated_partition topic="moving", partition="0"': "1",
     'e1,e2 logctl_health_partitions check="under-replicated"': "0",
@@ -102,6 +106,10 @@ def apache_volume(usable):
     return {volume.format("usable"): usable, volume.format("total"): "100000"}
 
 
+def warning(check):
+    return {f'e1,e2 logctl_health_findings check="{check}", severity="warning"': "1"}
+
+
 def flushes(seconds):
     return {"n1 logctl_flush_duration_seconds_sum": seconds, "n1 logctl_flush_duration_seconds_count": "0+10"}
 
@@ -136,6 +144,10 @@ FAULTS = [
     ("ConsumerLag", lagging("billing", "301")),
     ("ConsumerLag", {'e1,e2 kafka_consumergroup_lag_sum consumergroup="old", topic="t"': "40+1"}),
     ("CriticalHealthFinding", {'e1,e2 logctl_health_findings check="quorum", severity="critical"': "1"}),
+    *(("LastingHealthWarning", warning(check)) for check in ("connect", "expiring-certificates")),
+    *(("QuorumAtRisk", warning(check)) for check in ("lagging-quorum", "quorum-voters")),
+    ("CertificateExpiring", {EXPIRY: str(20 * DAY_S)}),
+    *(("CertificateAboutToExpire", {EXPIRY: str(end_s)}) for end_s in (DAY_S, 1)),
     ("ClusterUnreachable", {"e1,e2 logctl_exporter_up": "0", 'e1,e2 logctl_exporter_errors_total part="sizes"': "0+1"}),
     ("ExporterDown", {"e1 up": "0"}),
     ("ExporterErrors", READ_ERRORS),

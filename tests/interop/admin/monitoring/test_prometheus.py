@@ -20,6 +20,7 @@ from logctl.services.exporter.admin.alerts import alert_rules, expanded
 INTERVAL_S = 2
 PATIENCE_S = 120
 EMPTY_WHILE_HEALTHY = {"Firing alerts", "Health findings"}
+NEED_TLS = ["CertificateExpiring", "CertificateAboutToExpire"]
 GAUGES_WITH_RESERVED_SUFFIX = {  # Strimzi's and kafka_exporter's names, to which promtool objects
     "node": ["kafka_server_socket_server_metrics_connection_count"],
     "exporter": ["kafka_consumergroup_current_offset_sum", "kafka_consumergroup_lag_sum"],
@@ -135,7 +136,7 @@ def test_from_nothing_to_a_firing_alert(shell):
     with running_prometheus(server, shell.folder) as prometheus:
         assert shell.run(MIRROR_AND_QUERY.format(port=free_port())).returncode == 0
         logctl(f"{setup.text.removeprefix('logctl ')} --strimzi-labels")
-        settles(lambda: alerts_without_data(prometheus), [], PATIENCE_S)
+        settles(lambda: alerts_without_data(prometheus), NEED_TLS, PATIENCE_S)
         settles(lambda: panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
         wait_until(lambda: not missing_output(shell, lag), "the lag", PATIENCE_S)
         check_format(prometheus)
@@ -148,6 +149,7 @@ def test_from_nothing_to_a_firing_alert(shell):
         assert missing_output(shell, stop_node) == []
         wait_until(lambda: not missing_output(shell, alert), "the alert", PATIENCE_S)
         settles(lambda: panels_without_data(prometheus) & EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
+        settles(lambda: "Size on disk" in panels_without_data(prometheus), False, PATIENCE_S)
         assert {
             "summary": "Node 3 does not answer scrapes (cluster three)",
             "command": "logctl cluster health -C 'three'",

@@ -163,6 +163,11 @@ def test_findings_of_one_check_are_one_cause(parts, kind, title, command):
     assert commands(cause)[0].startswith(command)
 
 
+def test_the_certificates_of_machines_are_renewed_over_ssh():
+    [cause] = causes(SOUND._replace(certificate_days={1: 3.0}), machines=frozenset({1, 2, 3}))
+    assert commands(cause) == ["node renew-certificates"]
+
+
 def test_a_throttle_without_topics_names_its_brokers():
     [cause] = causes(SOUND._replace(throttles=THROTTLES._replace(topics={})))
     assert cause["detail"].startswith("a throttle (1.0 MiB/s) is set on broker 1,")

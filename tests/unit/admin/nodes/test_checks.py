@@ -274,8 +274,15 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ),
     (
         "expiring-certificates",
-        changed(certificate_days={2: 0.99}),
+        changed(certificate_days={2: 1.5}),
         "warning",
+        "broker 2",
+        "the broker's TLS certificate expires in 36 hours",
+    ),
+    (
+        "expiring-certificates",
+        changed(certificate_days={2: 0.99}),
+        "critical",
         "broker 2",
         "the broker's TLS certificate expires in 23 hours",
     ),
