@@ -27,7 +27,7 @@ def test_the_exporter_starts_without_its_cluster_and_follows_it(folder: Path, tm
     url = service_named("metrics").url
     away = scrape(url)
     assert (away.value("logctl_exporter_up"), away.value("logctl_exporter_errors_total", part="offsets")) == (0, 1)
-    assert not [name for name in away.kinds if not name.startswith(("logctl_exporter_", "process_"))]
+    assert not [name for name in away.kinds if not name.startswith(("logctl_exporter_", "logctl_build_", "process_"))]
     assert (get(url, "/health")[0], get(url, "/ready")[0]) == (200, 503)
     assert f"127.0.0.1:{port}" in (service_named("metrics").problem or "")
     with running_node(tmp_path / "node", port=port) as node:

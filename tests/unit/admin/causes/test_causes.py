@@ -55,9 +55,9 @@ def test_a_dead_broker_is_one_cause_with_its_effects():
     assert commands(cause) == ["node start 2 --detach"]
 
 
-def test_a_remote_broker_has_no_start_remedy():
+def test_a_remote_broker_can_be_started_only_through_the_inventory():
     assert commands(causes(WITHOUT_2)[0]) == []
-    assert commands(causes(WITHOUT_2, machines=frozenset({2}))[0]) == ["node logs 2"]
+    assert commands(causes(WITHOUT_2, machines=frozenset({2}))[0]) == ["node logs 2", "node start 2 --detach"]
 
 
 def test_a_dead_broker_names_its_full_volume():
