@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 from support.clients.sql_statements import ORDERS, SqlOperator, order
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
@@ -86,7 +86,7 @@ def test_a_new_record_meets_the_current_row_whatever_its_time(operator) -> None:
         operator.produce("customers", 'a|{"city": "Rome"}')
         operator.run("record", "produce", "customers", stdin='{"city": "without a key"}\n')
         operator.produce("orders", order("a", 1))
-        assert wait_until(lambda: next(batches), "the joined row") == [("a", "Rome")]
+        settles(lambda: next(batches), [("a", "Rome")])
         assert "1 keyless record left out" in "".join(answer.notices)
         assert "calculation" not in "".join(answer.notices)
 
