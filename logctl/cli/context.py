@@ -143,8 +143,8 @@ def show_command(_: None, name: MaybeName = None) -> View:
 def _node_lines(node: str, fields: dict[str, Any]) -> list[str]:
     """Return a line with the node's fields, and a line for each of its settings."""
     texts = {name: ",".join(value) if isinstance(value, list | tuple) else value for name, value in fields.items()}
-    settings = texts.pop("settings")
-    stated = " ".join(f"{name}={text}" for name, text in texts.items())
+    settings = fields["settings"]
+    stated = " ".join(f"{name}={text}" for name, text in texts.items() if name != "settings")
     return [f"{node}: {stated or 'default fields'}", *(f"  {name}={text}" for name, text in settings.items())]
 
 

@@ -19,6 +19,7 @@ from pathlib import Path
 from time import perf_counter
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Buckets, Family
@@ -94,7 +95,7 @@ class NodeMonitor:
         self._loop.call_soon(self._sample)
         if not self._wanted_port:
             with suppress(OSError):  # the next start then takes another port
-                (self._log_dir / PORT_FILE).write_text(f"{self._endpoint.port}\n", encoding="ascii")
+                atomic_write(self._log_dir / PORT_FILE, f"{self._endpoint.port}\n", 0o600)
 
     def move_to(self, loop: TickLoop) -> None:
         """The node reopens on a new loop; `attach` follows."""
