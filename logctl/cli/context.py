@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
@@ -86,6 +87,7 @@ SHOWN: Final = Listing(
         plain("COMMAND-CONFIG", "command_config", spare=USEFUL),
         Column("PROPERTIES", lambda one: " ".join(f"{name}={value}" for name, value in one["properties"].items())),
         plain("NODES", "nodes", wide=True),
+        Column("NODE-FIELDS", lambda item: json.dumps(item["node_fields"], ensure_ascii=False), wide=True),
     ),
 )
 TESTED: Final = Listing(
