@@ -292,6 +292,9 @@ class _Line:
         except OSError as problem:
             self._peers.loop.call_soon(self._not_reached, problem.errno)
             return
+        self._await_connection()
+
+    def _await_connection(self) -> None:
         assert self._socket is not None
         self._peers.loop.add_writer(self._socket, self._writable)
         if self._probing:

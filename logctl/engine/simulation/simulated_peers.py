@@ -40,4 +40,4 @@ class SimulatedLine(_Line):
         if self._probing:
             end.keep_alive()
         self._socket = cast(Any, end)
-        self._peers.loop.add_writer(cast(Any, self._socket), self._writable)
+        self._await_connection()
