@@ -289,7 +289,7 @@ class NodeComponents:
                 coordinator.start(image, applied_offset, self._clock())
             self._start_tiered_storage(image)
         self.broker.client_quotas.configure(image.quotas)
-        metadata.listeners.append(self._image_changed)
+        metadata.listeners += (self._image_changed, self.broker.uptime.image_changed)
         if metadata.image is not image:
             self._image_changed(image, metadata.image, None)
 

@@ -92,7 +92,7 @@ class Broker:
         self.cluster_id = cluster_id
         self.settings = settings
         self.metadata = metadata
-        self.uptime = Uptime(metadata)
+        self.uptime = Uptime(metadata.clock)
         self.replicas = replicas
         self.scrubber = Scrubber(self)
         self.cleaner = LogCleaner(replicas, log_event, self.scrubber.ensure_checked, partial(offset_for_round, self))

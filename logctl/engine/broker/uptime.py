@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.engine.controller.image import Image
 
 
@@ -13,12 +13,11 @@ class Uptime:
     """Monotonic times. Every broker registers at its start, so `registered_ms` also covers brokers of other releases
     and of Apache Kafka."""
 
-    def __init__(self, metadata: MetadataLog) -> None:
-        self._clock = metadata.clock
-        self.started_ms = self.registered_ms = metadata.clock()
-        metadata.listeners.append(self._image_changed)
+    def __init__(self, clock: Callable[[], int]) -> None:
+        self._clock = clock
+        self.started_ms = self.registered_ms = clock()
 
-    def _image_changed(self, before: Image, after: Image, records: list[Any] | None) -> None:
+    def image_changed(self, before: Image, after: Image, records: list[Any] | None) -> None:
         if before.brokers is not after.brokers and _newest_epoch(after) > _newest_epoch(before):
             self.registered_ms = self._clock()
 
