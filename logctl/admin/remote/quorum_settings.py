@@ -76,7 +76,8 @@ def edit_step(host: RemoteHost, present: Settings, edits: Edits, purpose: str, s
     """`purpose` tells apart the edits of one plan to one file."""
     resource, before = Resource(_KIND, f"{host.name}@{purpose}"), {name: present.get(name) for name in edits}
     arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=dict(edits))
-    undo = Undo("node-settings.edit", f"restore {', '.join(edits)} on {host.name}", {**arguments, "edits": before})
+    undo_arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=before)
+    undo = Undo("node-settings.edit", f"restore {', '.join(edits)} on {host.name}", undo_arguments)
     return Change(resource, before, dict(edits)), Step(undo.action, sentence, arguments, Risk.SAFE, (resource,), undo)
 
 
