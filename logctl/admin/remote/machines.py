@@ -162,9 +162,9 @@ runuser -u "$user" -- env SHIV_ROOT="$home/cache" "$python" "$home/logctl" node 
 
 _TAKE_DOWN: Final = """
 set -e
-unit=$1 keystore=$2 truststore=$3; shift 3
-systemctl disable --now "$unit" || [ -e "$2.removed" ] # systemd no longer knows a decommissioned unit
-rm -f "$2.removed"
+unit=$1 keystore=$2 truststore=$3 removed=$4; shift 4
+systemctl disable --now "$unit" || [ -e "$removed" ] # systemd no longer knows a decommissioned unit
+rm -f "$removed"
 rm -rf -- "$@"
 if [ -e "$keystore" ]; then rm -f "$keystore" "$truststore"; rmdir "${keystore%/*}" 2>/dev/null || true; fi
 systemctl daemon-reload
@@ -466,7 +466,7 @@ def uninstall(session: Session, arguments: UninstallArguments, dry: bool) -> Out
             refuse_needed_node(session.cluster, host, session.deadline)
         places = places_of(host)
         files = [places.executable, places.settings, places.unit, places.cache, places.previous, places.password]
-        words = [host.service, places.keystore, places.truststore, *files]
+        words = [host.service, places.keystore, places.truststore, places.removed_settings, *files]
         run_script(nodes, host, _TAKE_DOWN, words, "the node could not be removed from the machine")
     session.deadline.renew()
     return _outcome(name, f"removed the node from machine {name}; the node's data stays on the machine")

@@ -35,6 +35,11 @@ class NodePlaces(NamedTuple):
         return f"{self.home}/{self.service.removesuffix('.service')}.properties"
 
     @property
+    def removed_settings(self) -> str:
+        """Where the settings file of a decommissioned node is kept."""
+        return f"{self.settings}.removed"
+
+    @property
     def unit(self) -> str:
         return f"{self.home}/{self.service}"
 

@@ -99,17 +99,12 @@ class SiteSurvey(NamedTuple):
         return {name: machine.settings for name, machine in self.machines.items() if machine.settings}
 
 
-def removed_settings(host: RemoteHost) -> str:
-    """Return the path at which a decommissioned node's settings file is kept."""
-    return f"{places_of(host).settings}.removed"
-
-
 def survey(nodes: RemoteNodes, hosts: Sequence[RemoteHost], more_directories: Sequence[str] = ()) -> SiteSurvey:
     """Machines with the same paths are read in parallel."""
     groups: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
     for host in hosts:
         places = places_of(host)
-        files = places.home, places.settings, removed_settings(host), places.unit, places.keystore, places.truststore
+        files = places.home, places.settings, places.removed_settings, places.unit, places.keystore, places.truststore
         directories = *data_directories(host), *directories_in(host.settings), *more_directories
         groups.setdefault((host.sudo, (*files, *directories)), []).append(host.name)
     machines: dict[str, MachineSurvey] = {}

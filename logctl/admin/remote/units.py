@@ -27,7 +27,6 @@ from logctl.admin.remote.survey import (
     MachineSurvey,
     decommissioned,
     refuse_other_service,
-    removed_settings,
     survey_of,
 )
 from logctl.client.deadline import Deadline
@@ -292,7 +291,7 @@ def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Out
     with _leaving_machine(session, arguments) as (nodes, host):
         _refuse_unit_in_use(host, _service_state(nodes, host))
         places, directories = places_of(host), formatted_directories(host, survey_of(nodes, host))
-        words = [str(node_id), str(session.cluster.cluster_id), places.settings, removed_settings(host), *directories]
+        words = [str(node_id), str(session.cluster.cluster_id), places.settings, places.removed_settings, *directories]
         kept = query_machine(nodes, host, [_SET_ASIDE, *words], Deadline(_REMOTE_S))["kept"]
     outcomes = ExplainedOutcomes([unit_of(name)])
     data = f"its data is kept in {', '.join(kept)}" if kept else "no log directory with data was found"
