@@ -15,10 +15,10 @@ RUN python3 -m venv /opt/logctl \
     && /opt/logctl/bin/python -m compileall -q -j 0 --invalidation-mode unchecked-hash -x /tests/ /opt/logctl/lib
 
 FROM ${BASE_IMAGE}
-# Health checks for apache/kafka often call nc. Python's own images have no bytecode of the standard library, which
-# every start would then compile.
+# Health checks for apache/kafka often call nc, ps or pgrep. Python's own images have no bytecode of the standard
+# library, which every start would then compile.
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends netcat-openbsd \
+    && apt-get install --yes --no-install-recommends netcat-openbsd procps \
     && rm -rf /var/lib/apt/lists/* \
     && python3 -m compileall -q -x '/(test|tests|site-packages)/' \
         "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')" \

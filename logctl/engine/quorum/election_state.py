@@ -58,6 +58,14 @@ def decode_state(data: bytes) -> ElectionState:
     return ElectionState(epoch, leader_id, _number(fields, "votedId"), _directory(fields))
 
 
+def static_voters(data: bytes) -> set[int]:
+    """Return the ids of the voters that the file names; empty for a dynamic quorum and for a damaged file."""
+    try:
+        return {_number(voter, "voterId") for voter in json.loads(data)["currentVoters"]}
+    except (ValueError, KeyError, TypeError, AttributeError, DamagedState):
+        return set()
+
+
 def _number(fields: dict[str, Any], name: str) -> int:
     value = fields.get(name)
     if type(value) is not int or not -1 <= value < 2**31:

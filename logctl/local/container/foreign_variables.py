@@ -11,6 +11,9 @@ from logctl.engine.config.catalogue import broker_settings
 from logctl.local.container.variables import PREFIX, setting_name
 
 _BITNAMI_PREFIX: Final = "KAFKA_CFG_"
+_PROTECTION_NAME: Final = re.compile(r"_(AUTHORIZER|SASL|SSL)_")
+_PROTOCOL_NAME: Final = re.compile(r"LISTENER|PROTOCOL")
+_PROTECTED_PROTOCOL: Final = re.compile(r"SASL|SSL", re.IGNORECASE)
 _SERVICE_LINK: Final = re.compile(
     r"(KAFKA(?:_\w+?)??)_(?:SERVICE_HOST|SERVICE_PORT\w*|PORT|PORT_\d+_(?:TCP|UDP|SCTP)\w*)"
 )
@@ -68,10 +71,20 @@ class ForeignVariables:
         remaining = sorted(name for name in variables.keys() - self._links if not _is_setting(name))
         by_kind = {kind: [name for name in remaining if re.fullmatch(kind.names, name)] for kind in _KINDS}
         self._by_kind = {kind: names for kind, names in by_kind.items() if names}
+        self._protections = [name for name in remaining if _is_bitnami_protection(name, variables[name])]
         foreign = set(self._links).union(*by_kind.values())
         self.settings = {
             name: text for name, text in variables.items() if name.startswith(PREFIX) and name not in foreign
         }
+
+    def refuse_protections(self) -> None:
+        """Raise UsageError if Bitnami's variables ask for an authorizer, SASL or TLS."""
+        if self._protections:
+            raise UsageError(
+                f"{', '.join(self._protections)}: the variables of Bitnami's image are not read, and this node does "
+                "not start without the protection that they ask for",
+                f"rename each {_BITNAMI_PREFIX}NAME to {PREFIX}NAME",
+            )
 
     def refuse_default_node(self) -> None:
         """Raise UsageError if the variables describe a cluster in another image's terms."""
@@ -92,6 +105,13 @@ class ForeignVariables:
 
 def _is_setting(variable: str) -> bool:
     return variable.startswith(PREFIX) and setting_name(variable) in broker_settings()
+
+
+def _is_bitnami_protection(variable: str, text: str) -> bool:
+    if not variable.startswith(_BITNAMI_PREFIX) or not text.strip():
+        return False
+    names_protocol = _PROTOCOL_NAME.search(variable) and _PROTECTED_PROTOCOL.search(text)
+    return bool(names_protocol or _PROTECTION_NAME.search(variable))
 
 
 def _is_service_link(variable: str, variables: Mapping[str, str]) -> bool:

@@ -2,7 +2,8 @@
 variables, the mounted secrets, and `-c`. Nothing is written to a file, because settings hold passwords.
 
 Apache's image uses its default file only if nothing else is set, and does not start without process.roles. Here, the
-defaults also complete settings that name neither roles nor a quorum.
+defaults, and a mounted /etc/kafka/docker/server.properties, also complete settings that name neither roles nor a
+quorum.
 """
 
 from __future__ import annotations
@@ -12,6 +13,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.common.errors import UsageError
+from logctl.common.files.text import reason
 from logctl.engine.config import config_providers
 from logctl.engine.config.addresses import ADVERTISED, PROTOCOLS, SEEDS, VOTERS
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
@@ -35,6 +38,17 @@ _SINGLE_NODE: Final = {
     "transaction.state.log.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
 }
+_SCRIPTS_FILE: Final = {
+    "node.id": "1",
+    "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
+    ADVERTISED: "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
+    SEEDS: "localhost:9093",
+    "log.dirs": "/tmp/kraft-combined-logs",
+    **_SINGLE_NODE,
+    **_BEHIND_NAT,
+}
+"""The image's own /opt/kafka/config/server.properties, which is for commands that call kafka-server-start.sh."""
+_QUORUM_SETTINGS: Final = frozenset(("process.roles", VOTERS, SEEDS))
 
 
 class ContainerSettings(NamedTuple):
@@ -52,15 +66,21 @@ def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigF
     read_apart = {*OPTION_VARIABLES, *SECRET_VARIABLES}
     foreign = ForeignVariables({name: text for name, text in variables.items() if name not in read_apart})
     mounted = root / "mnt/shared/config"
-    entries = read_config(str(file)) if (file := mounted / "server.properties").exists() else []
-    entries += variable_entries(foreign.settings)
+    entries = _file_entries(mounted / "server.properties") + variable_entries(foreign.settings)
+    default_file = root / "etc/kafka/docker/server.properties"
+    default_entries = _file_entries(default_file)
+    needs_defaults = _QUORUM_SETTINGS.isdisjoint(entry.name for entry in (*entries, *overrides))
+    if needs_defaults:
+        foreign.refuse_default_node()
+        entries[:0] = default_entries
+    foreign.refuse_protections()
     secrets, remarks = secret_entries(variables, root / "etc/kafka/secrets", {entry.name for entry in entries})
     entries += [*secrets, *overrides]
     given = {entry.name for entry in entries}
-    is_single = given.isdisjoint(("process.roles", VOTERS, SEEDS))
-    if is_single:
-        foreign.refuse_default_node()
-    defaults = _defaults(given, root, is_single=is_single)
+    _refuse_edited_file(root / "opt/kafka/config/server.properties", given)
+    if default_entries and not needs_defaults:
+        remarks.append(f"{default_file}: no effect, because roles or a quorum are set; mount the file in {mounted}")
+    defaults = _defaults(given, root, is_single=given.isdisjoint(_QUORUM_SETTINGS))
     entries[:0] = [ConfigFileEntry(name, text, _DEFAULTS_PLACE) for name, text in defaults.items() if name not in given]
     texts = {entry.name: entry.text for entry in config_providers.resolved(last_of_each(entries))}
     protocols = _listener_protocols(texts)
@@ -76,6 +96,30 @@ def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigF
 def last_of_each(entries: Sequence[ConfigFileEntry]) -> list[ConfigFileEntry]:
     """Return the entries that no later entry overrides."""
     return list({entry.name: entry for entry in entries}.values())
+
+
+def _file_entries(file: Path) -> list[ConfigFileEntry]:
+    """Return the settings of a file that may be absent. Raises UsageError."""
+    try:
+        file.open("rb").close()
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    except OSError as error:
+        raise UsageError(
+            f"{file} cannot be read: {reason(error)}", "make the file and its folder readable by the container's user"
+        ) from None
+    return read_config(str(file))
+
+
+def _refuse_edited_file(file: Path, given: Collection[str]) -> None:
+    """Raise UsageError if the scripts' file has an edited setting that no other source gives."""
+    for entry in last_of_each(_file_entries(file)):
+        if entry.name not in given and entry.text != _SCRIPTS_FILE.get(entry.name):
+            raise UsageError(
+                f"{entry.place}: the file was edited, but only kafka-server-start.sh reads it, so this setting would "
+                "have no effect",
+                "mount the file as /mnt/shared/config/server.properties instead",
+            )
 
 
 def _defaults(given: Collection[str], root: Path, *, is_single: bool) -> dict[str, str]:

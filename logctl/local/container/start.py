@@ -16,12 +16,17 @@ from logctl.engine.node import format_node
 from logctl.engine.storage.log_dir_setup import STANDALONE
 from logctl.engine.storage.meta_properties import read_identity
 from logctl.local.bundled.single_node import run_entries
+from logctl.local.container import volumes
 from logctl.local.container.settings import ContainerSettings, container_settings, last_of_each
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, check_format, given_settings
 
 _APACHE_READY: Final = "In Apache Kafka's words: Transitioning from RECOVERY to RUNNING; Kafka Server started"
 """Testcontainers and many scripts wait for one of these two phrases in the log."""
+_NEW_QUORUM: Final = (
+    "warning: this controller starts a new quorum without topics, and brokers that join it set their partitions aside "
+    "as stray; if the cluster has run before, stop the brokers and restore this controller's volume"
+)
 
 
 def run_from_variables(variables: Mapping[str, str], flags: StartFlags, reporter: Reporter) -> None:
@@ -31,7 +36,7 @@ def run_from_variables(variables: Mapping[str, str], flags: StartFlags, reporter
     container = container_settings(variables, given_settings(flags.settings))
     for remark in container.remarks:
         node_log.log_event("settings", remark)
-    for message in format_if_new(container):
+    for message in (*format_if_new(container), *volumes.unused_volume_warnings(Settings.of(container.entries))):
         node_log.log_event("start", message)
     run_entries(container.entries, node_log, lambda addresses: node_log.log_event("ready", _APACHE_READY))
 
@@ -46,10 +51,18 @@ def format_if_new(container: ContainerSettings) -> list[str]:
                 f"{path} belongs to cluster {identity.cluster_id}, but CLUSTER_ID is {container.cluster_id}",
                 f"to keep the data, set CLUSTER_ID={identity.cluster_id}; for a new cluster, mount an empty volume",
             )
+    owner = identities[settings.metadata_dir]
+    if owner is not None and owner.node_id == settings.node_id:  # the node itself refuses another node's directory
+        volumes.refuse_other_voters(settings)
+    is_founder = owner is None and _founds_quorum(settings)
+    is_only_voter = is_founder or volumes.static_voter_ids(settings) == {settings.node_id}
+    volumes.refuse_second_metadata_log(settings, is_only_voter=is_only_voter)
     if all(identities.values()):
         return []
-    is_founder = identities[settings.metadata_dir] is None and _founds_quorum(settings)
-    return format_node(last_of_each(container.entries), container.cluster_id, STANDALONE if is_founder else "")
+    messages = format_node(last_of_each(container.entries), container.cluster_id, STANDALONE if is_founder else "")
+    if owner is None and is_only_voter and not settings.is_broker:
+        messages.append(_NEW_QUORUM)
+    return messages
 
 
 def _founds_quorum(settings: Settings) -> bool:

@@ -14,9 +14,11 @@ from logctl.common.errors import UsageError
 from logctl.engine.config.catalogue import broker_settings
 from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.settings import ListenerSettings
+from logctl.engine.quorum.election_state import ElectionState, encode_state
 from logctl.local.container.settings import DEFAULT_CLUSTER_ID, ROOT_VARIABLE, ContainerSettings, container_settings
 from logctl.local.container.start import format_if_new
 from logctl.local.container.variables import entries_of, setting_name, variable_name
+from logctl.local.container.volumes import unused_volume_warnings
 
 SASL = {"KAFKA_LISTENERS": "SASL_PLAINTEXT://127.0.0.1:1", "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN"}
 TLS = {"KAFKA_ADVERTISED_LISTENERS": "SSL://kafka:9093"}
@@ -26,6 +28,7 @@ CONTROLLER = {
     "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
     "KAFKA_LISTENERS": "CONTROLLER://0.0.0.0:9093",
 }
+VOTER = CONTROLLER | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093"}
 
 
 def container(root: Path, **variables: str) -> ContainerSettings:
@@ -131,6 +134,9 @@ def test_a_listeners_name_with_one_underscore_gets_the_right_spelling(tmp_path: 
     ("variables", "named"),
     [
         ({"KAFKA_CFG_PROCESS_ROLES": "broker"}, "Bitnami"),
+        ({"KAFKA_CFG_AUTHORIZER_CLASS_NAME": "s3cret", **VOTER}, "KAFKA_CFG_AUTHORIZER_CLASS_NAME"),
+        ({"KAFKA_CFG_SSL_KEY_PASSWORD": "s3cret", **VOTER}, "KAFKA_CFG_SSL_KEY_PASSWORD"),
+        ({"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "A:SASL_PLAINTEXT", **VOTER}, "KAFKA_CFG_LISTENER_SECURITY"),
         ({"KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181", "KAFKA_BROKER_ID": "2"}, "KRaft"),
         ({"KAFKA_AUTHORIZER_CLASS_NAME": "com.example.Authorizer"}, "KAFKA_AUTHORIZER_CLASS_NAME"),
         ({"KAFKA_OPTS": "-Xss1m -Djava.security.manager"}, "java.security.manager"),
@@ -194,6 +200,80 @@ def test_a_volume_is_formatted_once_and_only_for_its_own_cluster(tmp_path: Path)
     assert len(format_if_new(container(tmp_path, CLUSTER_ID="first"))) == 1
     assert format_if_new(container(tmp_path, CLUSTER_ID="first")) == []
     assert "CLUSTER_ID=first" in refusal(tmp_path)
+
+
+def test_the_ids_of_static_voters_cannot_change_once_the_log_has_records(tmp_path: Path) -> None:
+    grown = VOTER | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093,3@c:9093"}
+    format_if_new(container(tmp_path, **VOTER))
+    state = mount(tmp_path, "tmp/kafka-logs/__cluster_metadata-0/quorum-state", encode_state(ElectionState(), (1,)))
+    assert format_if_new(container(tmp_path, **grown)) == []
+    state.with_name(f"{0:020}.log").write_bytes(b"records")
+    assert "quorum-add" in refusal(tmp_path, **grown)
+    assert format_if_new(container(tmp_path, **VOTER | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@moved:9093"})) == []
+    for content in (encode_state(ElectionState(), None), b"damaged", b"[]", b'{"currentVoters":[1]}'):
+        state.write_bytes(content)
+        assert format_if_new(container(tmp_path, **grown)) == []
+
+
+def test_no_second_metadata_log_is_formatted(tmp_path: Path) -> None:
+    old, new = tmp_path / "old", tmp_path / "new"
+    format_if_new(container(tmp_path, KAFKA_LOG_DIRS=str(old)))
+    (old / "__cluster_metadata-0").mkdir()
+    assert f"KAFKA_METADATA_LOG_DIR={old}" in refusal(tmp_path, KAFKA_LOG_DIRS=f"{new},{old}")
+    assert not new.exists()
+
+
+def test_partitions_without_a_metadata_log_need_another_voter(tmp_path: Path) -> None:
+    old, new = tmp_path / "old", tmp_path / "new"
+    format_if_new(container(tmp_path, KAFKA_LOG_DIRS=str(old)))
+    (old / "orders-0").mkdir()
+    folders = {"KAFKA_LOG_DIRS": str(old), "KAFKA_METADATA_LOG_DIR": str(new)}
+    assert str(old) in refusal(tmp_path, **folders)
+    assert not new.exists()
+    quorum = VOTER | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093,3@c:9093"}
+    assert len(format_if_new(container(tmp_path, **quorum, **folders))) == 2
+
+
+def test_a_lone_controller_warns_of_its_new_quorum(tmp_path: Path) -> None:
+    assert "stray" in format_if_new(container(tmp_path, **VOTER))[-1]
+
+
+def test_the_default_file_completes_only_settings_without_roles(tmp_path: Path) -> None:
+    file = mount(tmp_path, "/etc/kafka/docker/server.properties", "num.partitions=2\nlog.dirs=/data")
+    assert checked(tmp_path).log_dirs == ["/data"]
+    assert texts(tmp_path, KAFKA_NUM_PARTITIONS="3")["num.partitions"] == "3"
+    assert "num.partitions" not in texts(tmp_path, **VOTER)
+    assert str(file) in container(tmp_path, **VOTER).remarks[0]
+
+
+def test_an_edit_of_the_scripts_file_is_refused(tmp_path: Path) -> None:
+    shipped = (Path(__file__).parents[4] / "packaging/image/server.properties").read_text()
+    file = mount(tmp_path, "/opt/kafka/config/server.properties", shipped)
+    assert container(tmp_path).remarks == []
+    file.write_text(f"{shipped}log.dirs=/data")
+    assert str(file) in refusal(tmp_path)
+
+
+def test_a_mounted_folder_that_cannot_be_read_is_refused(tmp_path: Path) -> None:
+    folder = mount(tmp_path, "/mnt/shared/other", "").with_name("config")
+    folder.symlink_to(folder)  # unlike a mode, a loop also stops root
+    assert str(folder) in refusal(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("mounts", "log_dir", "count"),
+    [
+        (["/volumes/data/_data /var/lib/kafka/data"], "/tmp/logs", 1),
+        (["/volumes/data/_data /var/lib/kafka/data"], "/var/lib/kafka/data", 0),
+        (["/volumes/data/_data /var/lib/kafka/data", "/logs /tmp/logs"], "/tmp/logs", 0),
+        ([f"/volumes/{'a' * 64}/_data /var/lib/kafka/data"], "/tmp/logs", 0),
+    ],
+)
+def test_data_beside_the_users_volume_gets_a_warning(
+    tmp_path: Path, mounts: list[str], log_dir: str, count: int
+) -> None:
+    table = mount(tmp_path, "mountinfo", "".join(f"2 1 8:1 {row} rw - ext4 /dev/a rw\n" for row in ["/ /", *mounts]))
+    assert len(list(unused_volume_warnings(checked(tmp_path, KAFKA_LOG_DIRS=log_dir), table))) == count
 
 
 @pytest.mark.parametrize(("server", "founds"), [("127.0.0.1:9093", True), ("127.0.0.1:9094", False)])
