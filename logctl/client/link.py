@@ -93,6 +93,7 @@ class Link:
         self.state = State.RESTING
         self.failure: LogctlError | None = None
         self.secured: Secured | None = None
+        self.created_s = time.monotonic()
         self._access = access
         self._traffic = traffic
         self._unconfirmed = expected

@@ -43,11 +43,6 @@ def registry_properties(folder: Path) -> Path:
     return password_file(folder, "registry").with_suffix(".properties")
 
 
-def lacks_password(folder: Path) -> bool:
-    """Whether `make_logins` would generate a password, which no running service knows."""
-    return not all(password_file(folder, kind).exists() for kind in _USERS)
-
-
 def make_logins(folder: Path) -> None:
     """Write the passwords that are missing, and the login of each password. Raises LogctlError."""
     from secrets import token_urlsafe
@@ -65,7 +60,7 @@ def publish_registry(folder: Path, url: str) -> None:
     """Write the client properties of the folder's registry. Raises LogctlError."""
     from logctl.common.files.properties import escaped
 
-    login = escaped(_login(folder, "registry").reveal())
+    login = escaped(stored_login(folder, "registry").reveal())
     lines = f"schema.registry.url={url}", "basic.auth.credentials.source=USER_INFO", f"basic.auth.user.info={login}"
     _write(registry_properties(folder), "".join(f"{line}\n" for line in lines))
 
@@ -80,7 +75,7 @@ def local_service_login(kind: str, urls: Collection[str]) -> Secret | None:
     folders = {folder_at.get(url) for url in urls}
     if len(folders) != 1 or (folder := folders.pop()) is None or not login_file(Path(folder), kind).exists():
         return None
-    return _login(Path(folder), kind)
+    return stored_login(Path(folder), kind)
 
 
 def node_metrics_login(cluster_id: str | None, host: str, port: int) -> Secret | None:
@@ -92,11 +87,12 @@ def node_metrics_login(cluster_id: str | None, host: str, port: int) -> Secret |
             ("0.0.0.0", port),
         )
         if is_at_address and has_logins(folder := Path(node.log_dir).parent):
-            return _login(folder, METRICS)
+            return stored_login(folder, METRICS)
     return None
 
 
-def _login(folder: Path, kind: str) -> Secret:
+def stored_login(folder: Path, kind: str) -> Secret:
+    """Return USER:PASSWORD. Raises UsageError."""
     return Secret(from_file(str(login_file(folder, kind)), f"the login for the {kind} service"))
 
 

@@ -72,15 +72,18 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
         held.append(after if after.current else after._replace(current=name))
 
 
-def add_service_logins(folder: Path) -> None:
-    """Give the logins of the folder's services to the contexts that have its first user's login. Raises UsageError."""
+def add_service_logins(folder: Path) -> bool:
+    """Give the logins of the folder's services to the contexts that have its first user's login, and return whether
+    there is such a context. Raises UsageError."""
     from logctl.admin.contexts.contexts import changing
 
+    path = str(admin_properties(folder))
     with changing() as held:
-        for context in held[0].contexts.values():
-            is_of_folder = context.command_config == str(admin_properties(folder))
-            if is_of_folder and (changed := _with_logins(context, folder)) != context:
+        contexts = [context for context in held[0].contexts.values() if context.command_config == path]
+        for context in contexts:
+            if (changed := _with_logins(context, folder)) != context:
                 held.append(held[-1].with_context(changed))
+    return bool(contexts)
 
 
 def _with_logins(context: Context, folder: Path) -> Context:

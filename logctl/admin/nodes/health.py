@@ -131,6 +131,8 @@ class ClusterView(NamedTuple):
 
 
 _EXPIRING_DAYS: Final = 30
+_CERTIFICATE_REUSE_S: Final = 300.0
+"""A connection keeps the certificate of its handshake, so an older connection is opened again."""
 LONG_TRANSACTION_MS: Final = 300_000
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
@@ -376,7 +378,8 @@ def _with_certificates(cluster: Cluster, view: ClusterView, deadline: Deadline) 
     if cluster.client.secured(cluster.entrance(deadline)) is None:
         return view
     for address in map(cluster.address, view.brokers):
-        if _days_left(cluster, address) < _EXPIRING_DAYS:
+        age_s = time.monotonic() - cluster.client.connection(address).created_s
+        if age_s > _CERTIFICATE_REUSE_S or _days_left(cluster, address) < _EXPIRING_DAYS:
             cluster.client.disconnect(address)  # the connection may be older than a renewal
     reached = probe_brokers(cluster, view.brokers, deadline).answers
     days = {broker: _days_left(cluster, cluster.address(broker)) for broker in reached}

@@ -24,7 +24,7 @@ from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
 from logctl.local import lifecycle, local_nodes
-from logctl.local.folder_logins import has_logins, lacks_password, publish_registry
+from logctl.local.folder_logins import has_logins, publish_registry
 from logctl.local.metrics_ports import stored_metrics_address
 from logctl.local.secured_folder import admin_properties, is_secured
 from logctl.local.start_flags import SERVICES_FILE, StartFlags
@@ -49,8 +49,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
     from logctl.admin.nodes.local_start import bring_folder_up
 
     wanted = parse_services(_remembered(folder) if given is None else given)
-    has_new_password = lacks_password(folder)
-    if logins := logins or has_logins(folder):
+    if logins := logins or has_logins(folder) or service_logins.nodes_need_logins(folder, flags):
         service_logins.check_logins(folder, wanted, secure=secure)
         flags = service_logins.with_logins(folder, flags)
     if given is not None:
@@ -71,7 +70,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
         atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o600)
-        ports = _stop_open_services(folder, wanted, every=has_new_password) if logins else {}
+        ports = _stop_services_without_logins(folder, wanted) if logins else {}
         _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
         if logins:
             service_logins.announce_logins(folder)
@@ -150,15 +149,15 @@ def _prepare(wanted: Wanted, *, logins: bool) -> None:
         install_flink(TERMINAL)
 
 
-def _stop_open_services(folder: Path, wanted: Wanted, *, every: bool) -> Wanted:
-    """Stop the wanted services that run without logins, or `every` wanted service. Returns the ports that they had,
-    where --with gives none."""
+def _stop_services_without_logins(folder: Path, wanted: Wanted) -> Wanted:
+    """Stop the wanted services that run without the folder's current logins. Returns the ports that they had, where
+    --with gives none."""
     from urllib.parse import urlsplit
 
     from logctl.cli.service.background import stop_services
 
     running = [service for service in _services_of(folder) if service.is_running and service.kind in wanted]
-    chosen = [service for service in running if every or service_logins.is_open(service)]
+    chosen = [service for service in running if service_logins.needs_restart(folder, service)]
     if chosen:
         note(f"restarting these services with logins: {', '.join(service.name for service in chosen)}")
         stop_services(chosen, _STOP_S)

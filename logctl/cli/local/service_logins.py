@@ -17,6 +17,7 @@ from logctl.local.start_flags import StartFlags, given_settings
 
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
+    from logctl.security.secrets import Secret
 
 _PROBE_TIMEOUT_S: Final = 10.0
 
@@ -39,6 +40,15 @@ def check_logins(folder: Path, kinds: Collection[str], *, secure: bool) -> None:
         )
 
 
+def nodes_need_logins(folder: Path, flags: StartFlags) -> bool:
+    """Whether the nodes' stored settings name the folder's metrics password, and the flags keep that setting."""
+    is_stored = start_options.load(folder).settings.get(PASSWORD_SETTING) == str(password_file(folder, METRICS))
+    return is_stored and PASSWORD_SETTING not in (
+        *flags.unset,
+        *(entry.name for entry in given_settings(flags.settings)),
+    )
+
+
 def with_logins(folder: Path, flags: StartFlags) -> StartFlags:
     """Make the logins, and return the flags with the password of the nodes' metrics. For nodes that run, the setting is
     stored for their next start. Raises LogctlError."""
@@ -49,6 +59,8 @@ def with_logins(folder: Path, flags: StartFlags) -> StartFlags:
             f"{PASSWORD_SETTING} cannot be changed in a data folder with --service-logins",
             f"to change the password, run `logctl down{local_nodes.data_flag(folder)}` and edit {path}",
         )
+    if stored.settings.get(PASSWORD_SETTING) == path and not Path(path).exists():
+        note(f"{path} is missing: generating new passwords for the missing files of that folder")
     folder_logins.make_logins(folder)
     has_metrics = any(settings.get(SETTING) for settings in (given, stored.settings, *stored.of_nodes.values()))
     if not has_metrics or stored.settings.get(PASSWORD_SETTING) == path:
@@ -69,25 +81,27 @@ def login_options(folder: Path, kind: str, *, has_metrics: bool) -> list[str]:
     return options
 
 
-def is_open(service: LocalService) -> bool:
-    """Whether a port of the service answers a request without a login."""
-    return any(_requires_login(url) is False for url in _urls_of(service))
+def needs_restart(folder: Path, service: LocalService) -> bool:
+    """Whether a port of the folder's service answers a request without a login, or refuses the folder's login."""
+    return any(_refuses(url) is False or _has_old_password(folder, kind, url) for kind, url in _ports_of(service))
 
 
 def announce_logins(folder: Path) -> None:
     """Store the logins in the folder's contexts, which a start of nodes also does, and report on each port."""
-    from logctl.admin.access.secured_folder import add_service_logins
+    from logctl.admin.access.secured_folder import add_service_logins, save_context
 
     try:
-        add_service_logins(folder)
+        if not add_service_logins(folder) and start_options.load(folder).settings.get("ssl.mode") != "allow":
+            save_context(folder, local_nodes.addresses_in(folder))
+            note(f"no context had the logins of {folder}: created the context {folder.name}")
     except UsageError as error:
         warn(f"the services' logins were not stored in a context: {error.message}")
     _report_ports(folder)
 
 
 def _report_ports(folder: Path) -> None:
-    """Ask each HTTP port of the cluster's local nodes and services without a login, and name those that do not refuse.
-    Say where the logins of the others are."""
+    """Ask each HTTP port of the cluster's local nodes and services without a login, and name those that do not refuse,
+    and those of the folder that refuse its login. Say where the logins of the others are."""
     from logctl.local.services import all_services
 
     nodes = local_nodes.running_in(folder)
@@ -95,13 +109,14 @@ def _report_ports(folder: Path) -> None:
     for node in nodes:
         if node.metrics_url:
             remedy = f"run `logctl down{local_nodes.data_flag(folder)}`, and repeat this command"
-            has_metrics |= _confirm(node.metrics_url, f"node {node.node_id}", remedy)
+            has_metrics |= _confirm(folder, METRICS, node.metrics_url, f"node {node.node_id}", remedy)
     for service in all_services():
         is_own = service.data == str(folder.resolve())
         if service.state != "running" or not (is_own or service.cluster_id in cluster_ids):
             continue
         remedy = f"stop the service with `logctl service stop {service.name}`"
-        closed = [url for url in _urls_of(service) if _confirm(url, f"service '{service.name}'", remedy)]
+        owner, own_folder = f"service '{service.name}'", folder if is_own else None
+        closed = [url for kind, url in _ports_of(service) if _confirm(own_folder, kind, url, owner, remedy)]
         has_metrics |= is_own and service.metrics_url in closed
         if is_own and service.url in closed:
             path = folder_logins.login_file(folder, service.kind)
@@ -116,34 +131,45 @@ def _report_ports(folder: Path) -> None:
         )
 
 
-def _urls_of(service: LocalService) -> Iterator[str]:
+def _ports_of(service: LocalService) -> Iterator[tuple[str, str]]:
+    """Yield the kind of login and the URL of each HTTP port."""
     if service.url and service.kind != METRICS:
-        yield service.url
+        yield service.kind, service.url
     if service.metrics_url:
-        yield service.metrics_url
+        yield METRICS, service.metrics_url
 
 
-def _confirm(url: str, owner: str, remedy: str) -> bool:
-    """Return whether the URL requires a login, and warn otherwise."""
-    requires_login = _requires_login(url)
+def _confirm(folder: Path | None, kind: str, url: str, owner: str, remedy: str) -> bool:
+    """Return whether the URL requires a login, which must be that of the `folder` if given, and warn otherwise."""
+    requires_login = _refuses(url)
     if requires_login is None:
         warn(f"cannot confirm that {owner} requires a login: {url} gave no plain HTTP answer")
     elif not requires_login:
         warn(f"{owner} was started without a login, so any local user can use {url}; {remedy}")
+    elif folder is not None and _has_old_password(folder, kind, url):
+        warn(f"{owner} still has an old password at {url}, and refuses that of {password_file(folder, kind)}; {remedy}")
+        return False
     return bool(requires_login)
 
 
-def _requires_login(url: str) -> bool | None:
-    """None if the URL does not answer plain HTTP."""
+def _has_old_password(folder: Path, kind: str, url: str) -> bool:
+    has_login = folder_logins.login_file(folder, kind).exists()
+    return has_login and bool(_refuses(url, folder_logins.stored_login(folder, kind)))
+
+
+def _refuses(url: str, login: Secret | None = None) -> bool | None:
+    """Whether the URL answers 401 to a request with this login. None if the URL does not answer plain HTTP."""
     from http.client import HTTPConnection, HTTPException
     from urllib.parse import urlsplit
+
+    from logctl.security.http_json import basic_authorization
 
     parts = urlsplit(url)
     if parts.scheme != "http":
         return None
     try:
         with closing(HTTPConnection(parts.netloc, timeout=_PROBE_TIMEOUT_S)) as connection:
-            connection.request("GET", parts.path or "/")
+            connection.request("GET", parts.path or "/", headers=basic_authorization(login.reveal()) if login else {})
             return connection.getresponse().status == 401
     except (OSError, HTTPException):
         return None

@@ -274,6 +274,10 @@ def _start(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
         return answers[purpose]
 
     call, main = prepare(ask)
+    if call.connection_settings.protocol != "PLAINTEXT":
+        from logctl.cli.service.open_ports import warn_of_open_ports
+
+        warn_of_open_ports(kind, common["place"].params, call.connection_settings.addresses)
     if common["detach"]:
         from logctl.cli.service.background import start_in_background
 

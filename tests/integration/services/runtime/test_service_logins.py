@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 import pytest
 import yaml
 from support.clients.http_status import status_of
-from support.clusters.services import PATIENT, log_of, logctl, service_named
+from support.clusters.services import PATIENCE_S, PATIENT, log_of, logctl, service_named
 from support.command_runner import run_command
+from support.waiting import wait_until
 
 from logctl.admin.contexts import contexts
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.nodes import health
 from logctl.common.metrics_listener import parse_address
 from logctl.local import local_nodes
 from logctl.local.folder_logins import node_metrics_login
@@ -54,6 +58,37 @@ def test_logins_are_added_to_running_services_and_remembered(folder: Path, tmp_p
     shown = added + restarted + log_of("registry") + log_of("metrics") + (folder / "node-1.log").read_text()
     assert not any(path.read_text() in shown for path in (folder / "logins").glob("*.password"))
     assert "Flink" in run_command("up", "--detach", "--with", "flink").err
+
+    (folder / "logins/registry.password").write_text("edited-password\n")
+    exporter_pid = service_named("metrics").pid
+    logctl("context", "remove", folder.name)
+    logctl("up", "--detach", *PATIENT)
+    logins = client["basic.auth.user.info"], "admin:edited-password"
+    assert [status_of(f"{service_named('registry').url}/subjects", given) for given in logins] == [401, 200]
+    assert service_named("metrics").pid == exporter_pid
+    assert contexts.load().contexts[folder.name].properties == stored
+
+    shutil.rmtree(folder / "logins")
+    assert f"old password at {node.metrics_url}" in logctl("up", "--detach", *PATIENT).err
+    new_login = (folder / "logins/metrics.login").read_text()
+    assert [status_of(service_named("metrics").metrics_url, given) for given in (login, new_login)] == [401, 200]
+
+    by_hand = logctl("service", "registry", "run", "--detach", "--port", 0, "--metrics-port", 0, *PATIENT).err
+    assert f"--login admin=file:{folder}/logins/registry.password" in by_hand
+    assert f"--metrics-password-file {folder}/logins/metrics.password" in by_hand
+
+
+def test_an_open_session_sees_a_certificate_that_was_replaced_by_an_expiring_one(folder: Path, monkeypatch) -> None:
+    logctl("up", "--detach", "--port", 0, "--secure", *PATIENT)
+    with open_session(ClusterTarget(context=folder.name), PATIENCE_S) as session:
+
+        def expiring() -> list[int]:
+            return list(health.look(session.cluster, session.renewed().deadline, ["certificates"]).certificate_days)
+
+        assert expiring() == []
+        logctl("tls", "init", "--replace", "--dir", folder / "tls", "--days", 1)
+        monkeypatch.setattr(health, "_CERTIFICATE_REUSE_S", 0.0, raising=False)
+        wait_until(lambda: expiring() == [1], "the new certificate", PATIENCE_S)
 
 
 @pytest.mark.parametrize(
