@@ -7,7 +7,8 @@
     node-settings.edit                               the other machines learn the new voters
 
 A machine that cannot be reached keeps its steps. They fail, and so name what is left; a broker that is down is
-unregistered all the same.
+unregistered all the same. No step can be undone: without the removed node, taking back the spare's role or vote would
+endanger the quorum. `node install` brings the machine back.
 """
 
 from __future__ import annotations
@@ -91,7 +92,8 @@ class MachineDecommission(NamedTuple):
         warnings = (*plan.warnings, *promotion.warnings, *self._warnings(snapshot, state, is_replaced))
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         plan = plan._replace(changes=changes, steps=tuple(steps), notes=(), warnings=warnings, wants=wants)
-        return self.site.refreshed(plan, [self.host.name])
+        plan = self.site.refreshed(plan, [self.host.name])
+        return plan._replace(steps=tuple(step._replace(undo=None) for step in plan.steps))
 
     def _promotion(self, snapshot: Snapshot, checks_restart: bool) -> Plan:
         """Return the steps for the first spare that can restart without interrupting clients."""

@@ -65,6 +65,8 @@ def test_a_voter_is_replaced_by_a_spare_machine_and_installed_again(site: SshSit
     find_and_start(site)
 
     succeeds("node", "decommission", "1", "--drain", "-y")
+    undo = run_command("audit", "undo", "last", "-y")
+    assert (undo.code, "cannot be undone" in undo.err) == (1, True), undo.err
     assert len(site.pids()) == 3
     assert not (site.systemd / "k1.service.enabled").exists()
     assert [folder.parent.name for folder in (site.folder / "k1").glob("*/meta.properties")] == ["removed-data"]
