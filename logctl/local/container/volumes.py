@@ -45,7 +45,8 @@ def refuse_other_voters(settings: Settings) -> None:
 
 
 def refuse_second_metadata_log(settings: Settings, *, is_only_voter: bool) -> None:
-    """Raise UsageError if the node would begin a new metadata log, and so disown the partitions that it has."""
+    """Raise UsageError if the node could begin a new metadata log, and so disown the partitions that it has. One of
+    several voters cannot know whether the others have lost their logs too."""
     if os.path.exists(f"{settings.metadata_dir}/{METADATA_FOLDER}"):
         return
     folders = {path: _subfolders(path) for path in settings.log_dirs}
@@ -55,13 +56,16 @@ def refuse_second_metadata_log(settings: Settings, *, is_only_voter: bool) -> No
                 f"the metadata log is in {path}, but the settings expect it in {settings.metadata_dir}",
                 f"set KAFKA_METADATA_LOG_DIR={path}",
             )
+    if not is_only_voter and settings.node_id not in static_voter_ids(settings):
+        return
+    copying = f"; to copy the log from voters that have it, create the folder {settings.metadata_dir}/{METADATA_FOLDER}"
     for path, names in folders.items():
-        if is_only_voter and any(map(_PARTITION.fullmatch, names)):
+        if any(map(_PARTITION.fullmatch, names)):
             raise UsageError(
-                f"{path} holds partitions, but {settings.metadata_dir} has no metadata log, and this node would start "
+                f"{path} holds partitions, but {settings.metadata_dir} has no metadata log, and this node could start "
                 "a new quorum without their topics",
                 "mount the directory with the metadata log, and name it in KAFKA_METADATA_LOG_DIR; for a new cluster, "
-                "mount an empty volume",
+                f"mount an empty volume{'' if is_only_voter else copying}",
             )
 
 

@@ -223,7 +223,7 @@ def test_no_second_metadata_log_is_formatted(tmp_path: Path) -> None:
     assert not new.exists()
 
 
-def test_partitions_without_a_metadata_log_need_another_voter(tmp_path: Path) -> None:
+def test_a_voter_with_partitions_but_no_metadata_log_is_refused(tmp_path: Path) -> None:
     old, new = tmp_path / "old", tmp_path / "new"
     format_if_new(container(tmp_path, KAFKA_LOG_DIRS=str(old)))
     (old / "orders-0").mkdir()
@@ -231,6 +231,8 @@ def test_partitions_without_a_metadata_log_need_another_voter(tmp_path: Path) ->
     assert str(old) in refusal(tmp_path, **folders)
     assert not new.exists()
     quorum = VOTER | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093,3@c:9093"}
+    assert str(new / "__cluster_metadata-0") in refusal(tmp_path, **quorum, **folders)
+    (new / "__cluster_metadata-0").mkdir(parents=True)
     assert len(format_if_new(container(tmp_path, **quorum, **folders))) == 2
 
 
