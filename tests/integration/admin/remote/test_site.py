@@ -216,6 +216,11 @@ def test_the_inventory_changes_an_installed_node_by_line(site: SshSite) -> None:
     site.nodes["k1"]["settings"] = {"num.partitions": "many"}
     site.save()
     wrong = site.install("k1", "-y")
+    assert (wrong.code, "num.partitions cannot be 'many'" in wrong.err) == (2, True), wrong.err
+    del site.nodes["k1"]["settings"]
+    site.save()
+    (wrong_file := site.folder / "wrong.properties").write_text("num.network.threads=many\n")
+    wrong = site.install("k1", "-y", "--config", str(wrong_file))
     assert (wrong.code, "would not start with the new settings" in wrong.err) == (1, True), wrong.err
     assert site.settings("k1")["num.partitions"] == "6"
 
