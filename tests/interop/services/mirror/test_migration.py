@@ -41,6 +41,8 @@ from support.waiting import wait_until
 pytestmark = pytest.mark.timeout(600)
 
 BOTH_ENGINES = {
+    # The controller would move leaders after five minutes, and librdkafka's search by time fails on a move.
+    "auto.leader.rebalance.enable": "false",
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
     "group.initial.rebalance.delay.ms": "0",
