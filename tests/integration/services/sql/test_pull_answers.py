@@ -100,6 +100,11 @@ def test_an_answer_names_each_writer_that_holds_results_back(node, operator, mon
         assert f"{writer} is behind" in answer_to(operator, "SELECT * FROM sums")[1][0]
         results.abort_transaction()
     commit(operator, "SUMS", 2)
+    check_stopped_writer(operator, writer)
+
+
+def check_stopped_writer(operator: SqlOperator, writer: str) -> None:
+    """A writer without lag is named; a strict query passes only if that writer is paused and still has no lag."""
     for state in ("waiting", "failed"):
         operator.report("SUMS", state, problem="no right")
         [notice] = answer_to(operator, "SELECT * FROM sums a, sums b")[1]
