@@ -476,7 +476,7 @@ def diff(
 
     The machines are read over SSH, and nothing is changed. Secrets are not shown. The column INSTALL says whether
     `logctl node install` writes the value of the context, or keeps the machine's. The running and the installed build
-    of each machine follow; the digest of the executable in brackets tells builds of one version apart.
+    of each machine follow; the digest of the executable in brackets distinguishes builds of one version.
     """
     from logctl.admin.remote.drift import drift_view
 

@@ -21,7 +21,7 @@ class BuildHistory(NamedTuple):
 
     @classmethod
     def of(cls, digests: Sequence[str], installed: str) -> BuildHistory:
-        """An executable that the history does not know counts as the newest."""
+        """An executable that is not in the history counts as the newest."""
         return cls(tuple(dict.fromkeys((*digests, installed))), installed)
 
     @property

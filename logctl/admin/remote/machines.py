@@ -163,7 +163,7 @@ runuser -u "$user" -- env SHIV_ROOT="$home/cache" "$python" "$home/logctl" node 
 _TAKE_DOWN: Final = """
 set -e
 unit=$1 keystore=$2 truststore=$3 removed=$4; shift 4
-systemctl disable --now "$unit" || [ -e "$removed" ] # systemd no longer knows a decommissioned unit
+systemctl disable --now "$unit" || [ -e "$removed" ] # a decommissioned unit is no longer linked
 rm -f "$removed"
 rm -rf -- "$@"
 if [ -e "$keystore" ]; then rm -f "$keystore" "$truststore"; rmdir "${keystore%/*}" 2>/dev/null || true; fi

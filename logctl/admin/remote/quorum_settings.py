@@ -73,7 +73,7 @@ def servers_edit(host: RemoteHost, settings: Settings, voters: Voters | None) ->
 
 
 def edit_step(host: RemoteHost, present: Settings, edits: Edits, purpose: str, sentence: str) -> tuple[Change, Step]:
-    """`purpose` tells apart the edits of one plan to one file."""
+    """`purpose` distinguishes the edits of one plan to one file."""
     resource, before = Resource(_KIND, f"{host.name}@{purpose}"), {name: present.get(name) for name in edits}
     arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=dict(edits))
     undo_arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=before)

@@ -51,7 +51,7 @@ systemctl disable "$1"
 systemctl reset-failed "$1"
 exit 0
 """
-"""Each command fails for a unit that systemd no longer knows, so the unit's state decides."""
+"""Each command fails for a unit that is no longer linked, so the unit's state decides."""
 
 _SET_ASIDE: Final = r"""
 import itertools, json, os, re, sys

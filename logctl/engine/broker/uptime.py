@@ -1,4 +1,4 @@
-"""When this node started, and when it last saw a broker start. Health tells a rolling upgrade by these times."""
+"""When this node started, and when it last saw a broker start. Health detects a rolling upgrade by these times."""
 
 from __future__ import annotations
 

@@ -67,7 +67,7 @@ def format_if_new(container: ContainerSettings) -> list[str]:
 
 def _founds_quorum(settings: Settings) -> bool:
     """Return whether a new node is the first voter of a dynamic quorum: a controller whose only bootstrap server is
-    itself. Raises UsageError for one of several, which cannot know whether the other servers have a quorum."""
+    itself. Raises UsageError for one of several, which cannot check whether the other servers have a quorum."""
     if settings.voters or not any(_is_own(seed, settings) for seed in settings.seeds):
         return False
     if len(settings.seeds) > 1:

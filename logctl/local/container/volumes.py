@@ -46,7 +46,7 @@ def refuse_other_voters(settings: Settings) -> None:
 
 def refuse_second_metadata_log(settings: Settings, *, is_only_voter: bool) -> None:
     """Raise UsageError if the node could begin a new metadata log, and so disown the partitions that it has. One of
-    several voters cannot know whether the others have lost their logs too."""
+    several voters cannot check whether the others have lost their logs too."""
     if os.path.exists(f"{settings.metadata_dir}/{METADATA_FOLDER}"):
         return
     folders = {path: _subfolders(path) for path in settings.log_dirs}

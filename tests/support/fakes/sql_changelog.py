@@ -42,7 +42,7 @@ class MemoryChangelog:
 
 
 def state_text(database, tables: Mapping[str, object]) -> list[list[tuple[str]]]:
-    """All rows as text, which tells -0.0 from 0.0, in the order in which they are stored."""
+    """All rows as text, which separates -0.0 from 0.0, in the order in which they are stored."""
     return [database.execute(f"SELECT t::VARCHAR FROM {name} t").fetchall() for name in (*tables, "state_event_time")]
 
 

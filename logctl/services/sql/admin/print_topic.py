@@ -108,7 +108,7 @@ def _time(timestamp_ms: int) -> datetime | None:
 
 
 class _RecordTexts:
-    """`relation`: a stream or table over the topic. It tells which parts are numbers, and whether keys have windows."""
+    """`relation`: a stream or table over the topic. It shows which parts are numbers, and whether keys have windows."""
 
     def __init__(self, decoder: PayloadDecoder, relation: SqlRelation | None) -> None:
         self._decoder = decoder

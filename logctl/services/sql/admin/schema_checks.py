@@ -79,7 +79,7 @@ def _input_microseconds(plan: QueryPlan, latest_type: TypeLookup) -> list[bool |
 
 
 def _has_microseconds(part: RecordPart, latest_type: TypeLookup) -> bool | None:
-    """Return None if no schema tells."""
+    """Return None if no schema shows that."""
     if part.options.keeps_microseconds:
         return True
     registered = latest_type(part) if part.format in ("AVRO", "JSON_SR") else None

@@ -167,7 +167,7 @@ def _message(struct_type: ColumnType, name: str, part: RecordPart, imports: set[
     lines = []
     nullable = part.options.nullable or ("OPTIONAL" if part.format == "PROTOBUF" else None)
     if is_entry and (part.format, nullable) == ("PROTOBUF_NOSR", "OPTIONAL"):
-        nullable = None  # Connect leaves out the zeros of an entry, and no schema tells a reader so
+        nullable = None  # Connect leaves out the zeros of an entry, and no schema shows that
     for number, (field, member) in enumerate(struct_type.fields(), 1):
         item, option = member.members[0] if member.kind in ("ARRAY", "MAP") else member, ""
         declared = {"ARRAY": "repeated {}", "MAP": "map<string, {}>"}.get(member.kind)

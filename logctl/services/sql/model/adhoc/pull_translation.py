@@ -4,7 +4,7 @@ Theory of operation. DuckDB parses the query and keeps its clauses. Each largest
 write is a *formula*. Its *operands* are columns and what only DuckDB has: aggregates, subqueries, other functions. The
 KSQL compiler translates the formula, and needs the types of the operands for that.
 
-Only DuckDB's binder knows these types in every scope. So a formula is first replaced by a *probe*: a call that fails to
+Only DuckDB's binder has these types in every scope. So a formula is first replaced by a *probe*: a call that fails to
 bind, with the types in its error. Each binding of the query thus reveals the types for one more formula, innermost
 first. An operator or function whose operands KSQL refuses becomes an operand itself, and DuckDB computes it.
 """

@@ -117,7 +117,7 @@ def _needs_stream_time(plan: QueryPlan) -> bool:
 
 
 def _needs_record_time(plan: QueryPlan) -> bool:
-    """Return whether a stream meets a table's current row, and ROWTIME does not tell when each record was written."""
+    """Return whether a stream meets a table's current row, and ROWTIME does not show when each record was written."""
     has_lookup = plan.source.kind == "STREAM" and any(
         join.right.kind == "TABLE" and not join.is_as_of for join in plan.joins
     )

@@ -16,7 +16,7 @@ from logctl.wire.records import NewRecord
 
 def passes_key_on(plan: QueryPlan) -> bool:
     """Return whether a stream's key of several columns becomes the key of the result. A record without a key then
-    gives a record without a key, which the columns alone cannot tell from a key of nulls."""
+    gives a record without a key, which the columns alone do not separate from a key of nulls."""
     keys = [output.sql for output, column in zip(plan.outputs, plan.sink.columns, strict=True) if column.is_key]
     is_same = keys == [f"l.{quote_name(column.name)}" for column in plan.source.key_columns]
     return len(keys) > 1 and is_same and plan.sink.kind == "STREAM" and not plan.joins

@@ -48,7 +48,7 @@ class FormatOptions(NamedTuple):
     """How a format holds the key or the value. None: not given.
 
     `is_wrapped`: whether a single column has an object around it. `schema_name`: the full name of the record or
-    message. `schema_id`: the schema to write in. `nullable`: how Protobuf tells a null from a zero.
+    message. `schema_id`: the schema to write in. `nullable`: how Protobuf marks a null, unlike a zero.
     `keeps_microseconds`: a new schema has microseconds, because the input of the result's query has them."""
 
     is_wrapped: bool | None = None
@@ -161,7 +161,7 @@ class TimeWindow(NamedTuple):
 
 class AggregateCall(NamedTuple):
     """`argument`: None for COUNT(*), and a struct if the function takes several values. `type`: of the result.
-    `limit`: the N of TOPK and the like. `keeps_nulls`: a `_BY_OFFSET` function was told not to ignore nulls.
+    `limit`: the N of TOPK and the like. `keeps_nulls`: a `_BY_OFFSET` function does not ignore nulls.
     `is_null_without_values`: SUM or AVG of no values is null instead of 0.
     `has_binary_order`: MIN or MAX compares unsigned bytes, and strings as UTF-8."""
 

@@ -1,4 +1,4 @@
-"""What the state tables of a query tell its changelog: which tables there are, and which rows have come and gone."""
+"""The changes of a query's state, for its changelog: which tables there are, and which rows have come and gone."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ class TablePrecedence:
     """After the query has read a table's records, it sets a barrier at the ends of its streams. What follows the
     barrier was written after these records. Nothing is stored: a new object sets a barrier for all earlier records.
 
-    `set_barrier` returns a function that tells whether the streams, read to the given offsets, have passed the
+    `set_barrier` returns a function that checks whether the streams, read to the given offsets, have passed the
     barrier."""
 
     def __init__(self, plan: QueryPlan, set_barrier: Callable[[], Callable[[PartitionOffsets], bool]]) -> None:

@@ -1,4 +1,4 @@
-"""The parts of plans and relations that the translation knows. Any other part is refused, and never ignored."""
+"""The parts of plans and relations that are translated. Any other part is refused, and never ignored."""
 
 from __future__ import annotations
 

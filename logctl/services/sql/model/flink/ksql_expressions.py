@@ -202,7 +202,7 @@ class KsqlTranslator(FlinkTranslator):
             raise unsupported(f"{name} with {len(values)} arguments")
         literal = flink_text(node.expressions[-1].name) if "{literal}" in template else ""
         sql = template.format(*values, all=", ".join(values), literal=literal)
-        if node.meta.get("writes_json_null"):  # Flink cannot tell a JSON null from a missing field, but finds a true
+        if node.meta.get("writes_json_null"):  # Flink reads a JSON null like a missing field, but finds a true
             is_null = f"JSON_VALUE(REPLACE({values[0]}, 'null', 'true'), {literal.replace('null', 'true')}) = 'true'"
             return f"COALESCE({sql}, CASE WHEN {is_null} THEN 'null' END)"
         return sql

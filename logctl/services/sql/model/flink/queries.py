@@ -172,7 +172,7 @@ class _QueryStages:
         return [as_text(self._source_column("l", column.name), column.type) for column in columns]
 
     def has_key(self) -> str | None:
-        """Return the condition for a result with a key, if the key's columns do not tell."""
+        """Return the condition for a result with a key, if the key's columns do not show that."""
         is_needed = passes_key_on(self._plan) and self._plan.sink.version != FIRST_VERSION
         return self._select("l", f"{self._sources['l'].key()} IS NOT NULL") if is_needed else None
 

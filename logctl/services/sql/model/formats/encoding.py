@@ -176,7 +176,7 @@ def _json_value(value: str, column_type: ColumnType, has_iso_times: bool, depth:
 
 def _delimited(value: str, column_type: ColumnType, part: RecordPart, *, is_first: bool) -> str:
     """A field of a line. Doubles are Java's and quotes those of Commons CSV, so that keys have ksqlDB's bytes. Empty
-    text is always in quotes, which tells it from a null."""
+    text is always in quotes, unlike a null."""
     pattern = rf'^$|["\x{{{ord(part.options.delimiter or ","):x}}}\r\n]'
     if part.version == FIRST_VERSION:
         pattern += r"|^\x{FEFF}"

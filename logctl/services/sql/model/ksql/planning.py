@@ -71,7 +71,7 @@ def plan_query(
 
 
 def _note_former_bytes(plan: QueryPlan, rules: QueryRules) -> None:
-    """Tell the rules how a result of version 1 is written. The encoder follows the version of the stored relation."""
+    """Note how a result of version 1 is written. The encoder follows the version of the stored relation."""
     key, value = record_parts(plan.sink._replace(version=FIRST_VERSION))
     effects = {
         FormerRule.KEY_OF_NULLS: passes_key_on(plan),
