@@ -47,6 +47,8 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
     from logctl.engine.broker.replication.fetcher import FetchLimits
+    from logctl.engine.broker.shares.dead_letters import DeadLetterWriter
+    from logctl.engine.broker.shares.state.client import ShareStateClient
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
     from logctl.engine.broker.transactions.verifier import TransactionVerifier
     from logctl.engine.controller.image import Image
@@ -135,6 +137,18 @@ class Broker:
         from logctl.engine.broker.transactions.verifier import TransactionVerifier
 
         return TransactionVerifier(self)
+
+    @cached_property
+    def share_state(self) -> ShareStateClient:
+        from logctl.engine.broker.shares.state.client import ShareStateClient
+
+        return ShareStateClient(self)
+
+    @cached_property
+    def dead_letters(self) -> DeadLetterWriter:
+        from logctl.engine.broker.shares.dead_letters import DeadLetterWriter
+
+        return DeadLetterWriter(self)
 
     def join(self, transport: Transport, quorum_channel: QuorumChannel) -> None:
         """Communicate with other nodes, if there are any, by `transport`."""
