@@ -41,7 +41,7 @@ from logctl.engine.controller.decision import ControllerSettings, TokenSettings
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import Image, ResourceType
 from logctl.engine.controller.tiered_topics import is_tiered
-from logctl.engine.controller.versions import ENGINE_FEATURE, MIN_ISR_FEATURE, RUNNABLE_FEATURES
+from logctl.engine.controller.versions import ENGINE_FEATURE, ENGINE_LEVEL, MIN_ISR_FEATURE, SUPPORTED_FEATURES
 from logctl.engine.listeners.between_nodes import check_cluster_member, inter_broker_of
 from logctl.engine.listeners.settings import PROTOCOLS
 from logctl.engine.log.disk import Disk, DiskFault
@@ -391,7 +391,7 @@ class NodeComponents:
             listener()
 
     def _registration(self, advertised: Sequence[ListenerAddress]) -> BrokerRegistrationRequest:
-        features = RUNNABLE_FEATURES | {KRAFT_VERSION: (0, NEWEST_KRAFT_VERSION), ENGINE_FEATURE: (0, 1)}
+        features = SUPPORTED_FEATURES | {KRAFT_VERSION: (0, NEWEST_KRAFT_VERSION), ENGINE_FEATURE: (0, ENGINE_LEVEL)}
         features[MIN_ISR_FEATURE] = 0, min(self.settings.with_dynamic({}).integer("min.insync.replicas"), 0x7FFF)
         return BrokerRegistrationRequest(
             broker_id=self.settings.node_id,

@@ -17,7 +17,7 @@ from typing import Any
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.election_rules import ELIGIBLE_FEATURE, ELIGIBLE_SINCE, ElectionRules
 from logctl.engine.controller.image import METADATA_VERSION, Image, ResourceType
-from logctl.engine.controller.versions import RUNNABLE_FEATURES, SUPPORTED_FEATURES
+from logctl.engine.controller.versions import ENGINE_FEATURE, SERVED_FROM_ENGINE_LEVEL, SUPPORTED_FEATURES
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.update_features import (
@@ -77,10 +77,7 @@ def _check(controller: Controller, update: FeatureUpdateKey, updates: list[Featu
     if update.upgrade_type not in tuple(UpgradeType):
         raise _refused(update, f"the request has the unknown upgrade type {update.upgrade_type}")
     if name not in SUPPORTED_FEATURES:
-        known = name in RUNNABLE_FEATURES
-        raise _refused(
-            update, "logctl's bundled broker does not support the feature" if known else "there is no such feature"
-        )
+        raise _refused(update, "there is no such feature")
     lowest, highest = SUPPORTED_FEATURES[name]
     if not lowest <= level <= highest:
         raise _refused(update, f"this controller supports levels {lowest} to {highest}")
@@ -90,6 +87,9 @@ def _check(controller: Controller, update: FeatureUpdateKey, updates: list[Featu
         lowest, highest = broker.features.get(name, (0, 0))
         if level and not lowest <= level <= highest:
             raise _refused(update, f"broker {broker.broker_id} supports levels {lowest} to {highest}")
+        engine = broker.features.get(ENGINE_FEATURE)
+        if level and engine and engine[1] < SERVED_FROM_ENGINE_LEVEL.get(name, 0):
+            raise _refused(update, f"broker {broker.broker_id} runs an older logctl, which does not serve the feature")
     if level < controller.image.features.get(name, 0):
         _check_downgrade(update)
 

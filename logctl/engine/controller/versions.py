@@ -6,7 +6,6 @@ Apache Kafka 4.4). Records that are not listed have one version only.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Final
 
 OLDEST_METADATA_LEVEL: Final = 7
@@ -28,22 +27,19 @@ SUPPORTED_FEATURES: Final[dict[str, tuple[int, int]]] = {
     "group.version": (0, 1),
     "transaction.version": (0, 2),
     "eligible.leader.replicas.version": (0, 1),
-}
-"""Features this engine serves, with the lowest and highest level it can run, as clients get them."""
-
-CARRIED_FEATURES: Final[dict[str, tuple[int, int]]] = {
     "share.version": (0, 2),
     "streams.version": (0, 1),
 }
-"""Features of Apache Kafka 4.4 that this engine does not serve. A cluster may have them finalized: their level and
-their records are kept as they are, and clients do not see them.
-"""
-
-RUNNABLE_FEATURES: Final = SUPPORTED_FEATURES | CARRIED_FEATURES
-"""With what a cluster may be run, or a directory be used, by this engine."""
+"""Features this engine serves, with the lowest and highest level it can run, as clients get them."""
 
 ENGINE_FEATURE: Final = "logctl.engine"
 """Never finalized. Brokers of logctl register it, so that a controller can tell them from those of Apache Kafka."""
+
+ENGINE_LEVEL: Final = 2
+"""The highest level of `ENGINE_FEATURE` that a broker of this version registers."""
+
+SERVED_FROM_ENGINE_LEVEL: Final = {"share.version": 2, "streams.version": 2}
+"""Features that brokers of a lower engine level register without serving them, in order to open Apache's folders."""
 
 MIN_ISR_FEATURE: Final = "logctl.min.insync.replicas"
 """Never finalized. The highest level that a broker registers is the min.insync.replicas of its own file."""
@@ -69,15 +65,9 @@ def record_version(api_key: int, level: int) -> int:
 
 def feature_objection(name: str, level: int) -> str | None:
     """Why a finalized feature keeps this engine from reading a metadata log; None when it does not."""
-    lowest, highest = RUNNABLE_FEATURES.get(name, (0, 0))
+    lowest, highest = SUPPORTED_FEATURES.get(name, (0, 0))
     if lowest <= level <= highest:
         return None
     if name == "metadata.version":
         return f"metadata.version is {level_name(level)}, but logctl reads only up to {level_name(highest)}"
     return f"feature {name} is at level {level}, but logctl supports at most {highest}"
-
-
-def served_features(finalized: Mapping[str, int]) -> dict[str, int]:
-    """Of what the cluster has finalized that which clients may rely on here: served features above level 0."""
-    levels = ((name, min(finalized.get(name, 0), highest)) for name, (_, highest) in SUPPORTED_FEATURES.items())
-    return {name: level for name, level in levels if level > 0}

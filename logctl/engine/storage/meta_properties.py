@@ -31,10 +31,11 @@ DEFAULT_FEATURES: Final[Mapping[str, int]] = {
     "metadata.version": NEWEST_METADATA_LEVEL,
     "eligible.leader.replicas.version": 1,
     "group.version": 1,
+    "share.version": 2,
+    "streams.version": 1,
     "transaction.version": 2,
 }
-"""The feature levels of a new cluster: only what the engine serves. Level 0, which is not written, stands for the
-rest."""
+"""The feature levels of a new cluster, as in Apache Kafka 4.4."""
 
 _RESERVED_DIRECTORY_IDS: Final = 100
 """Identifiers this small have a meaning of their own (lost, unassigned, migrating) and name no directory."""

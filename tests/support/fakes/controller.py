@@ -38,6 +38,8 @@ def registration(broker_id: int = 1, rack: str | None = None, **changes: Any) ->
         "features": [
             Feature("metadata.version", 7, 33),
             Feature("group.version", 0, 1),
+            Feature("share.version", 0, 2),
+            Feature("streams.version", 0, 1),
             Feature("transaction.version", 0, 2),
             Feature("eligible.leader.replicas.version", 0, 1),
         ],

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from logctl.engine.broker.dispatch import SERVED, SERVED_BY_CONTROLLER
 from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
 from logctl.engine.broker.request import Request
-from logctl.engine.controller.versions import SUPPORTED_FEATURES, served_features
+from logctl.engine.controller.versions import SUPPORTED_FEATURES
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.messages.api_versions import (
@@ -77,7 +77,7 @@ def _add_features(broker: Broker, response: ApiVersionsResponse, lowest: int) ->
         SupportedFeatureKey(name, *levels) for name, levels in supported.items() if levels[0] >= lowest
     ]
     response.finalized_features_epoch = broker.metadata.applied_offset - 1
-    finalized = served_features(broker.metadata.image.features)
+    finalized = dict(broker.metadata.image.features)
     if broker.metadata.voters.are_in_the_log:
         finalized[KRAFT_VERSION] = broker.metadata.voters.newest.kraft_version
     response.finalized_features = [FinalizedFeatureKey(name, level, level) for name, level in finalized.items()]

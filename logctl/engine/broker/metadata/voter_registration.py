@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.metadata.voter_records import NEWEST_KRAFT_VERSION
-from logctl.engine.controller.versions import RUNNABLE_FEATURES
+from logctl.engine.controller.versions import SUPPORTED_FEATURES
 from logctl.engine.quorum.voters import VoterNode
 from logctl.wire import errors
 
@@ -136,7 +136,7 @@ class VoterRegistration:
             controller_id=own.node_id,
             incarnation_id=self._incarnation_id,
             listeners=[Listener(*address, 0) for address in own.addresses],
-            features=[Feature(name, *levels) for name, levels in RUNNABLE_FEATURES.items()],
+            features=[Feature(name, *levels) for name, levels in SUPPORTED_FEATURES.items()],
         )
 
     def _join(self) -> Message | None:

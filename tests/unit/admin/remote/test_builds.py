@@ -63,7 +63,7 @@ def test_a_rollback_keeps_its_target_when_it_is_interrupted_or_repeated() -> Non
 
 def test_the_feature_levels_of_this_build_can_be_read_from_its_source() -> None:
     files = {"site-packages/logctl/engine/controller/versions.py": Path(versions.__file__).read_text()}
-    limits = {name: highest for name, (_, highest) in versions.RUNNABLE_FEATURES.items()}
+    limits = {name: highest for name, (_, highest) in versions.SUPPORTED_FEATURES.items()}
     assert dict(build_from("12ab", files).feature_limits) == limits
 
 

@@ -10,11 +10,9 @@ from support.fakes.assembled import Assembled
 
 from logctl.engine.broker.dispatch import SERVED
 from logctl.engine.broker.request_codec import answer_parts, read_request
-from logctl.engine.controller.decision import Decision
 from logctl.wire import errors
 from logctl.wire.api import API, OWN_KEYS
 from logctl.wire.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
-from logctl.wire.stored.feature_level_record import FeatureLevelRecord
 
 # What Apache Kafka 4.4.0 answers. Old librdkafka releases switch whole features by the lower bounds.
 APACHE_SAYS = """
@@ -47,18 +45,11 @@ def test_features_tell_what_the_cluster_runs_at(node: Assembled) -> None:
     assert answer.finalized_features_epoch >= 0
 
 
-def test_what_the_cluster_has_finalized_and_this_node_does_not_serve_is_not_told(node: Assembled) -> None:
-    carried = [FeatureLevelRecord(name="share.version", feature_level=1)]
-    carried.append(FeatureLevelRecord(name="streams.version", feature_level=1))
-    node.parts.metadata.decide(lambda controller: Decision(carried, None), lambda decision: None)
-    node.settle()
+def test_a_new_cluster_has_share_groups_and_streams_groups(node: Assembled) -> None:
     answer = node.ask(ApiVersionsRequest(client_software_name="a", client_software_version="1"), 4)
-    finalized = {feature.name for feature in answer.finalized_features}
-    assert finalized == {"metadata.version", "eligible.leader.replicas.version", "group.version", "transaction.version"}
-    supported = {one.name for one in answer.supported_features}
-    assert not supported & {"share.version", "streams.version"}
-    node.restart()
-    assert node.parts.metadata.image.features["transaction.version"] == 2
+    finalized = {feature.name: feature.max_version_level for feature in answer.finalized_features}
+    assert (finalized["share.version"], finalized["streams.version"]) == (2, 1)
+    assert {one.name for one in answer.supported_features} >= finalized.keys()
 
 
 def test_a_client_that_cannot_read_a_lowest_level_of_zero_is_not_told_of_it(node: Assembled) -> None:

@@ -122,7 +122,7 @@ def test_registrations_that_are_refused(changes: dict[str, Any], code: int) -> N
 
 def test_a_feature_that_was_finalized_must_be_supported() -> None:
     cluster = Cluster()
-    cluster.take([FeatureLevelRecord(name="share.version", feature_level=1)])
+    cluster.take([FeatureLevelRecord(name="share.version", feature_level=3)])
     with pytest.raises(WireError, match=r"share\.version"):
         cluster.decide(start_broker, registration(1))
 

@@ -50,6 +50,8 @@ def test_a_new_directory_gets_an_identity_and_the_first_records(tmp_path: Path) 
         ("metadata.version", 33),
         ("eligible.leader.replicas.version", 1),
         ("group.version", 1),
+        ("share.version", 2),
+        ("streams.version", 1),
         ("transaction.version", 2),
     ]
     assert open_directories(DISK, [str(tmp_path / "data")], node_id=1, cluster_id=CLUSTER) == [identity]

@@ -60,11 +60,13 @@ def test_a_new_node_elects_itself_and_begins_with_the_bootstrap_records(tmp_path
     node.format()
     metadata = node.open()
     assert metadata.is_leader
-    assert (metadata.leader_id, metadata.epoch, metadata.high_watermark) == (1, 1, 5)
+    assert (metadata.leader_id, metadata.epoch, metadata.high_watermark) == (1, 1, 7)
     assert metadata.image.features == {
         "metadata.version": 33,
         "eligible.leader.replicas.version": 1,
         "group.version": 1,
+        "share.version": 2,
+        "streams.version": 1,
         "transaction.version": 2,
     }
 
@@ -77,6 +79,8 @@ def test_a_new_node_elects_itself_and_begins_with_the_bootstrap_records(tmp_path
         FeatureLevelRecord(name="metadata.version", feature_level=33),
         FeatureLevelRecord(name="eligible.leader.replicas.version", feature_level=1),
         FeatureLevelRecord(name="group.version", feature_level=1),
+        FeatureLevelRecord(name="share.version", feature_level=2),
+        FeatureLevelRecord(name="streams.version", feature_level=1),
         FeatureLevelRecord(name="transaction.version", feature_level=2),
     ]
     state = json.loads((node.log_directory / "quorum-state").read_bytes())
