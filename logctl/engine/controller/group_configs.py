@@ -9,17 +9,35 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from typing import Final
+from typing import Any, Final
 
 from logctl.engine.controller.config_types import ConfigDefinition, anything, at_least, config, one_of, parse_in
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
-_DURATION: Final = re.compile(r"by_duration:P(?=.)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?", re.ASCII)
+_DURATION: Final = re.compile(
+    r"([-+]?)P(?=.)(?:([-+]?\d+)D)?(?:T(?=.)(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+(?:[.,]\d{0,9})?)S)?)?",
+    re.ASCII | re.IGNORECASE,
+)
+"""What Java's `Duration.parse` reads."""
+_UNITS_MS: Final = (86_400_000, 3_600_000, 60_000, 1_000)
+_LONGEST_MS: Final = 2**63 * 1_000
+
+
+def reset_duration_ms(reset: str) -> int | None:
+    """The duration in `by_duration:PnDTnHnMn.nS`; None for any other text, and for a negative duration."""
+    strategy, _, duration = reset.partition(":")
+    match = _DURATION.fullmatch(duration)
+    if strategy != "by_duration" or match is None:
+        return None
+    sign, *parts = match.groups("0")
+    total_ms = sum(float(part.replace(",", ".")) * unit_ms for part, unit_ms in zip(parts, _UNITS_MS, strict=True))
+    total_ms = -total_ms if sign == "-" else total_ms
+    return round(total_ms) if 0 <= total_ms < _LONGEST_MS else None
 
 
 def _reset(value: str) -> str | None:
-    if value in ("latest", "earliest") or _DURATION.fullmatch(value):
+    if value in ("latest", "earliest") or reset_duration_ms(value) is not None:
         return None
     return "the value must be latest, earliest or by_duration:PnDTnHnMn.nS"
 
@@ -161,6 +179,22 @@ _HIGHEST: Final = {
 
 Limit = Callable[[str], int | None]
 """The value of a broker setting, by name; None where it is not known."""
+
+
+def effective_value(name: str, text: str | None, node_value: Callable[[str], Any]) -> Any:
+    """The typed value that holds for a group whose config `name` is `text`, or None if it is not set.
+
+    A value that was set is moved within the node's limits, which may differ from those of the controller that has
+    checked it. A config that is not set has the value of its broker setting, or else its default.
+    """
+    definition = CATALOGUE[name]
+    if text is None and definition.synonyms:
+        return node_value(definition.synonyms[0].name)
+    text = definition.default if text is None else text
+    value = None if text is None else parse_in(CATALOGUE, "group", name, text)
+    if name in _LOWEST:
+        value = max(value, node_value(_LOWEST[name]))
+    return min(value, node_value(_HIGHEST[name])) if name in _HIGHEST else value
 
 
 def check_group_configs(values: Mapping[str, str], limit: Limit) -> None:

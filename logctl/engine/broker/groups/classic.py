@@ -117,6 +117,8 @@ class ClassicGroup:
     """One group. `subscribed` are the topics its members read, None when that is not known; `written` is what the log
     says of the group, None while it says nothing (a group that only has offsets)."""
 
+    kind: Final = "classic"
+
     def __init__(self, group_id: str, wall_ms: int) -> None:
         self.group_id = group_id
         self.state = ClassicGroupState.EMPTY
@@ -300,6 +302,12 @@ class ClassicGroup:
                 for member in self.members.values()
             ],
         )
+
+    def durable(self) -> object:
+        """All that records say of the group."""
+        if self.state in (ClassicGroupState.STABLE, ClassicGroupState.EMPTY) and self.written is not None:
+            assert self.written == self.stored(), f"{self.group_id} was changed without a record"
+        return (self.kind, self.written)
 
     def fits_a_record(self) -> bool:
         """Whether `stored` is small enough for the log."""

@@ -441,6 +441,12 @@ class ClassicRebalance:
         for timer in group.timers():
             self._stop(timer)
 
+    def bury(self, result: CoordinatorResult, group: ClassicGroup) -> None:
+        """Remove the group itself; its offsets stay."""
+        del self._context.groups[group.group_id]
+        self.dissolve(result, group, errors.UNKNOWN_MEMBER_ID)
+        result.append(GroupMetadataKey(group.group_id))
+
     def _start_join_timer(
         self, result: CoordinatorResult, group: ClassicGroup, delay_ms: int, act: object, *more: int
     ) -> None:

@@ -6,12 +6,11 @@ group that does not exist makes it: a *simple* group, without members or protoco
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult, RequestContext
 from logctl.engine.broker.groups.classic import ClassicGroup, ClassicGroupState
-from logctl.engine.broker.groups.consumer import ConsumerGroup, ConsumerGroupMember
+from logctl.engine.broker.groups.epoch_group import EpochGroup, PartitionCheck, names_no_member
 from logctl.engine.broker.groups.offsets import Committed, CommittedOffsets, Expiry
 from logctl.engine.log.config import FOREVER_MS
 from logctl.wire import errors
@@ -43,9 +42,6 @@ if TYPE_CHECKING:
 
 UNSET: Final = -1
 FIRST_VERSION_OF_CONSUMER_PROTOCOL: Final = 9
-
-PartitionCheck = Callable[[OffsetCommitRequestTopic, int], None]
-"""Raises WireError when this member may not commit that partition."""
 
 
 def _expiry(result: CoordinatorResult, request: OffsetCommitRequest) -> int:
@@ -138,13 +134,12 @@ class Commits:
                 is_new = caller.version >= FIRST_VERSION_OF_CONSUMER_PROTOCOL or result.is_transactional
                 raise WireError(errors.GROUP_ID_NOT_FOUND if is_new else errors.ILLEGAL_GENERATION)
             return _anything
-        if result.is_transactional and _names_no_member(request):
+        if not isinstance(group, ClassicGroup):
+            has_epochs = result.is_transactional or caller.version >= FIRST_VERSION_OF_CONSUMER_PROTOCOL
+            return group.check_commit(request, has_epochs, result.is_transactional) or _anything
+        if result.is_transactional and names_no_member(request):
             return _anything
-        if isinstance(group, ClassicGroup):
-            return self._classic_may_commit(result, group, request)
-        return _consumer_may_commit(
-            group, request, result.is_transactional or caller.version >= FIRST_VERSION_OF_CONSUMER_PROTOCOL
-        )
+        return self._classic_may_commit(result, group, request)
 
     def _classic_may_commit(
         self, result: CoordinatorResult, group: ClassicGroup, request: OffsetCommitRequest
@@ -152,7 +147,7 @@ class Commits:
         generation, member_id = request.generation_id_or_member_epoch, request.member_id
         if generation < 0 and group.is_empty:
             return _anything
-        if _names_no_member(request):
+        if names_no_member(request):
             raise WireError(errors.UNKNOWN_MEMBER_ID)
         member = group.member(member_id, request.group_instance_id)
         if generation != group.generation:
@@ -169,8 +164,8 @@ class Commits:
     def fetch(self, asked: OffsetFetchRequestGroup, require_stable: bool) -> OffsetFetchResponseGroup:
         """The offsets asked for, or all of the group; -1 where there is none. Raises WireError."""
         group = self._context.groups.get(asked.group_id)
-        if isinstance(group, ConsumerGroup):
-            _check_reader(group, asked)
+        if isinstance(group, EpochGroup):
+            group.check_offset_fetch(asked)
         if asked.topics is None:
             every = self._offsets.of(asked.group_id).items()
             topics = [(name, self._topic_id(name), list(partitions)) for name, partitions in every]
@@ -210,7 +205,9 @@ class Commits:
         group = self._context.groups.get(request.group_id)
         if group is None:
             raise WireError(errors.GROUP_ID_NOT_FOUND)
-        if isinstance(group, ClassicGroup) and not group.is_empty and not group.uses_consumer_protocol():
+        if isinstance(group, EpochGroup):
+            group.check_offset_delete()
+        elif not group.is_empty and not group.uses_consumer_protocol():
             raise WireError(errors.NON_EMPTY_GROUP)
         topics = []
         for topic in request.topics:
@@ -224,58 +221,10 @@ class Commits:
         return OffsetDeleteResponse(topics=topics)
 
 
-def _names_no_member(request: OffsetCommitRequest) -> bool:
-    return request.generation_id_or_member_epoch < 0 and not request.member_id and request.group_instance_id is None
-
-
-def _consumer_may_commit(group: ConsumerGroup, request: OffsetCommitRequest, has_epochs: bool) -> PartitionCheck:
-    """`has_epochs`: whether the request's version knows the member epochs of the consumer protocol."""
-    epoch = request.generation_id_or_member_epoch
-    if epoch < 0 and group.is_empty:
-        return _anything
-    member = group.member(request.member_id)
-    if member.classic is None and not has_epochs:
-        raise WireError(errors.UNSUPPORTED_VERSION)
-    if epoch == member.epoch:
-        return _anything
-    code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
-    if epoch > member.epoch:
-        raise WireError(
-            code, f"The offset commit has member epoch {epoch}, newer than the current epoch {member.epoch}."
-        )
-    return _since(member, epoch, code)
-
-
-def _since(member: ConsumerGroupMember, epoch: int, code: int) -> PartitionCheck:
-    """A member behind its epoch may commit what it already held then (KIP-1251)."""
-
-    def check(topic: OffsetCommitRequestTopic, partition: int) -> None:
-        given = member.assigned_in(topic.topic_id, partition)
-        if given is None or epoch < given:
-            raise WireError(
-                code, f"Partition {topic.name}-{partition} was not assigned to the group member in epoch {epoch}."
-            )
-
-    return check
-
-
-def _check_reader(group: ConsumerGroup, asked: OffsetFetchRequestGroup) -> None:
-    """A member that names itself (OffsetFetch 9 and newer) must be at its epoch."""
-    if asked.member_id is None and asked.member_epoch < 0:
-        return
-    member = group.member(asked.member_id or "")
-    if member.epoch != asked.member_epoch:
-        code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
-        raise WireError(
-            code,
-            f"The OffsetFetch request has member epoch {asked.member_epoch}, but the current epoch is {member.epoch}.",
-        )
-
-
 def expiry_of(group: Group) -> Expiry | None:
     """When the offsets of a group may go, or None while they may not."""
-    if isinstance(group, ConsumerGroup):
-        return Expiry(None, frozenset(group.subscribed_names()))
+    if isinstance(group, EpochGroup):
+        return group.expiry()
     if group.protocol_type is None:
         return Expiry(None) if group.is_empty else None
     if group.is_empty:

@@ -1,22 +1,11 @@
 """A group of the consumer protocol (KIP-848): its members and its assignments, as data that records are replayed into.
 
-Theory of operation
--------------------
-Here the coordinator assigns the partitions. Three epochs show how far that has come:
-
-- the *group epoch* rises when something happens that may change the assignment: a member comes, goes or reads other
-  topics, or a topic it reads has changed;
-- the *assignment epoch* is the group epoch that the *target* (the assignment that all members are to reach) was made
-  for;
-- a *member epoch* is the assignment epoch that the member has reached.
+`epoch_group.py` explains the epochs and the records.
 
 A member moves from what it has to its target step by step (`reconcile.py`): it first gives up what is not in its
 target, then rises to the assignment epoch, and gets of its target the partitions that no member holds any more. So no
 partition is ever held twice. `owners` has the holder of each partition; a member holds what it was assigned and what it
 still has to give up.
-
-Every change is a record, and the state changes only by replaying it. That makes live and reloaded state equal by
-construction; what is not in records (deadlines, the time of the next look at the topics) starts afresh after a load.
 
 Members that use the classic protocol may be among them (KIP-848's migration): `classic` is set for those, and
 `consumer_classic.py` serves them.
@@ -27,36 +16,54 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Final
+from typing import Any, Final
 
+from logctl.engine.broker.coordinators.result import CoordinatorResult
 from logctl.engine.broker.coordinators.timers import Timer
+from logctl.engine.broker.groups.epoch_group import (
+    LEAVING_EPOCH,
+    EpochGroup,
+    GroupRecordTypes,
+    PartitionCheck,
+    names_no_member,
+)
+from logctl.engine.broker.groups.offsets import Expiry
 from logctl.wire import errors
 from logctl.wire.errors import WireError
+from logctl.wire.messages.offset_commit import OffsetCommitRequest, OffsetCommitRequestTopic
+from logctl.wire.messages.offset_fetch import OffsetFetchRequestGroup
+from logctl.wire.schema import Message
 from logctl.wire.stored.consumer_group_current_member_assignment import (
+    ConsumerGroupCurrentMemberAssignmentKey,
     ConsumerGroupCurrentMemberAssignmentValue,
     TopicPartitions,
 )
 from logctl.wire.stored.consumer_group_member_metadata import (
     ClassicMemberMetadata,
     ClassicProtocol,
+    ConsumerGroupMemberMetadataKey,
     ConsumerGroupMemberMetadataValue,
 )
-from logctl.wire.stored.consumer_group_regular_expression import ConsumerGroupRegularExpressionValue
+from logctl.wire.stored.consumer_group_metadata import ConsumerGroupMetadataKey, ConsumerGroupMetadataValue
+from logctl.wire.stored.consumer_group_partition_metadata import ConsumerGroupPartitionMetadataKey
+from logctl.wire.stored.consumer_group_regular_expression import (
+    ConsumerGroupRegularExpressionKey,
+    ConsumerGroupRegularExpressionValue,
+)
 from logctl.wire.stored.consumer_group_target_assignment_member import (
+    ConsumerGroupTargetAssignmentMemberKey,
     ConsumerGroupTargetAssignmentMemberValue,
     TopicPartition,
+)
+from logctl.wire.stored.consumer_group_target_assignment_metadata import (
+    ConsumerGroupTargetAssignmentMetadataKey,
+    ConsumerGroupTargetAssignmentMetadataValue,
 )
 
 STABLE: Final = 0
 UNREVOKED: Final = 1
 UNRELEASED: Final = 2
 """Where a member is on its way: there; asked to give up partitions; waiting for others to give up theirs."""
-
-FIRST_EPOCH: Final = 1
-"""Of a group that has no members yet, as in Apache Kafka since 4.2; the first member makes it 2."""
-
-LEAVING_EPOCH: Final = -1
-STATIC_LEAVING_EPOCH: Final = -2
 
 Assigned = dict[bytes, dict[int, int]]
 """By topic id: partition -> the assignment epoch in which the member got it."""
@@ -196,12 +203,6 @@ def _assigned(listed: list[TopicPartitions], epoch: int) -> Assigned:
     }
 
 
-def target_value(target: Target) -> ConsumerGroupTargetAssignmentMemberValue:
-    return ConsumerGroupTargetAssignmentMemberValue(
-        [TopicPartition(topic_id, sorted(parts)) for topic_id, parts in sorted(target.items()) if parts]
-    )
-
-
 @dataclass(frozen=True, slots=True)
 class ResolvedRegex:
     """The topics a pattern matched when it was last looked at; `version` is that of the metadata then."""
@@ -214,30 +215,31 @@ class ResolvedRegex:
         return ConsumerGroupRegularExpressionValue(sorted(self.topics), self.version, self.timestamp)
 
 
-class ConsumerGroup:
-    """One group. `refresh_at_ms` and the timers are not in the log."""
+class ConsumerGroup(EpochGroup[ConsumerGroupMember, Target]):
+    """One group. `static` and `owners` are indexes of its members."""
+
+    kind = "consumer"
+    record_types = GroupRecordTypes(
+        ConsumerGroupMetadataKey,
+        ConsumerGroupMetadataValue,
+        ConsumerGroupTargetAssignmentMetadataKey,
+        ConsumerGroupTargetAssignmentMetadataValue,
+        ConsumerGroupMemberMetadataKey,
+        ConsumerGroupTargetAssignmentMemberKey,
+        ConsumerGroupCurrentMemberAssignmentKey,
+    )
 
     def __init__(self, group_id: str) -> None:
-        self.group_id = group_id
-        self.epoch = FIRST_EPOCH
-        self.metadata_hash = 0
-        self.assignment_epoch = FIRST_EPOCH
-        self.assignment_timestamp = 0
-        self.members: dict[str, ConsumerGroupMember] = {}
+        super().__init__(group_id)
         self.static: dict[str, str] = {}
-        self.targets: dict[str, Target] = {}
         self.regexes: dict[str, ResolvedRegex] = {}
         self.owners: dict[bytes, dict[int, str]] = {}
         self.has_partition_metadata = False
-        self.refresh_at_ms = 0
-        self.sessions: dict[str, Timer] = {}
+        """Written up to Apache Kafka 4.0 in place of the hash; remembered only so that it can be removed."""
         self.rebalances: dict[str, Timer] = {}
         self.joins: dict[str, Timer] = {}
         self.syncs: dict[str, Timer] = {}
-
-    @property
-    def is_empty(self) -> bool:
-        return not self.members
+        self.member_timers += self.rebalances, self.joins, self.syncs
 
     @property
     def state(self) -> str:
@@ -248,13 +250,6 @@ class ConsumerGroup:
             return "Assigning"
         reached = all(member.has_reached(self.assignment_epoch) for member in self.members.values())
         return "Stable" if reached else "Reconciling"
-
-    def member(self, member_id: str) -> ConsumerGroupMember:
-        """Raises WireError UNKNOWN_MEMBER_ID."""
-        member = self.members.get(member_id)
-        if member is None:
-            raise WireError(errors.UNKNOWN_MEMBER_ID, f"Member {member_id} is not a member of group {self.group_id}.")
-        return member
 
     def static_member(self, instance_id: str | None) -> ConsumerGroupMember | None:
         member_id = self.static.get(instance_id) if instance_id is not None else None
@@ -282,9 +277,6 @@ class ConsumerGroup:
         resolved = self.regexes.get(member.regex)
         return names if resolved is None else names | resolved.topics
 
-    def reads(self, topic: str) -> bool:
-        return any(topic in self.topics_of(member) for member in self.members.values())
-
     def assignor(self, default: str) -> str:
         """What most members ask for."""
         asked = Counter(member.server_assignor for member in self.members.values() if member.server_assignor)
@@ -306,7 +298,96 @@ class ConsumerGroup:
             for partition in parts
         )
 
-    # Replaying.
+    # Offsets.
+
+    def check_commit(
+        self, request: OffsetCommitRequest, has_epochs: bool, is_transactional: bool
+    ) -> PartitionCheck | None:
+        epoch = request.generation_id_or_member_epoch
+        if epoch < 0 and (self.is_empty or (is_transactional and names_no_member(request))):
+            return None
+        member = self.member(request.member_id)
+        if member.classic is None and not has_epochs:
+            raise WireError(errors.UNSUPPORTED_VERSION)
+        if epoch == member.epoch:
+            return None
+        code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
+        if epoch > member.epoch:
+            raise WireError(
+                code, f"The offset commit has member epoch {epoch}, newer than the current epoch {member.epoch}."
+            )
+        return _since(member, epoch, code)
+
+    def check_offset_fetch(self, asked: OffsetFetchRequestGroup) -> None:
+        """A member that names itself (OffsetFetch 9 and newer) must be at its epoch."""
+        if asked.member_id is None and asked.member_epoch < 0:
+            return
+        member, epoch = self.member(asked.member_id or ""), asked.member_epoch
+        if member.epoch != epoch:
+            code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
+            raise WireError(
+                code, f"The OffsetFetch request has member epoch {epoch}, but the current epoch is {member.epoch}."
+            )
+
+    def expiry(self) -> Expiry:
+        return Expiry(None, frozenset(self.subscribed_names()))
+
+    # Records.
+
+    def new_member(self, member_id: str) -> ConsumerGroupMember:
+        return ConsumerGroupMember(member_id)
+
+    def target_value(self, target: Target) -> ConsumerGroupTargetAssignmentMemberValue:
+        return ConsumerGroupTargetAssignmentMemberValue(
+            [TopicPartition(topic_id, sorted(parts)) for topic_id, parts in sorted(target.items()) if parts]
+        )
+
+    def target_from(self, value: ConsumerGroupTargetAssignmentMemberValue) -> Target:
+        return {topic.topic_id: frozenset(topic.partitions) for topic in value.topic_partitions}
+
+    def replay_own(self, key: Any, value: Any) -> None:
+        if isinstance(key, ConsumerGroupPartitionMetadataKey):
+            self.has_partition_metadata = value is not None
+        elif value is None:
+            self.regexes.pop(key.regular_expression, None)
+        else:
+            self.regexes[key.regular_expression] = ResolvedRegex(
+                frozenset(value.topics), value.version, value.timestamp
+            )
+
+    def own_keys(self) -> Iterator[Message]:
+        if self.has_partition_metadata:
+            yield ConsumerGroupPartitionMetadataKey(self.group_id)
+        for regex in self.regexes:
+            yield ConsumerGroupRegularExpressionKey(self.group_id, regex)
+
+    def own_durable(self) -> object:
+        return (self.static, self.regexes, self.owners)
+
+    def write_regex(self, result: CoordinatorResult, regex: str, resolved: ResolvedRegex | None) -> None:
+        """Write what a pattern matches, or with None its tombstone."""
+        value = None if resolved is None else resolved.value()
+        self.write(result, ConsumerGroupRegularExpressionKey(self.group_id, regex), value)
+
+    def erase_partition_metadata(self, result: CoordinatorResult) -> None:
+        self.write(result, ConsumerGroupPartitionMetadataKey(self.group_id), None)
+
+    def all_records(self, result: CoordinatorResult) -> None:
+        """Append the records that make the group what it is; the state is left alone."""
+        group_id = self.group_id
+        for member in self.members.values():
+            result.append(ConsumerGroupMemberMetadataKey(group_id, member.member_id), member.described())
+        result.append(ConsumerGroupMetadataKey(group_id), ConsumerGroupMetadataValue(self.epoch, self.metadata_hash))
+        for member_id, target in self.targets.items():
+            result.append(ConsumerGroupTargetAssignmentMemberKey(group_id, member_id), self.target_value(target))
+        result.append(
+            ConsumerGroupTargetAssignmentMetadataKey(group_id),
+            ConsumerGroupTargetAssignmentMetadataValue(self.assignment_epoch, self.assignment_timestamp),
+        )
+        for regex, resolved in self.regexes.items():
+            result.append(ConsumerGroupRegularExpressionKey(group_id, regex), resolved.value())
+        for member in self.members.values():
+            result.append(ConsumerGroupCurrentMemberAssignmentKey(group_id, member.member_id), member.whereabouts())
 
     def put_member(self, member: ConsumerGroupMember) -> None:
         self._release(self.members.get(member.member_id))
@@ -335,8 +416,15 @@ class ConsumerGroup:
                 if not owners:
                     self.owners.pop(topic_id, None)
 
-    def forget_timers(self, member_id: str) -> Iterator[Timer]:
-        for timers in (self.sessions, self.rebalances, self.joins, self.syncs):
-            timer = timers.pop(member_id, None)
-            if timer is not None:
-                yield timer
+
+def _since(member: ConsumerGroupMember, epoch: int, code: int) -> PartitionCheck:
+    """A member behind its epoch may commit what it already held then (KIP-1251)."""
+
+    def check(topic: OffsetCommitRequestTopic, partition: int) -> None:
+        given = member.assigned_in(topic.topic_id, partition)
+        if given is None or epoch < given:
+            raise WireError(
+                code, f"Partition {topic.name}-{partition} was not assigned to the group member in epoch {epoch}."
+            )
+
+    return check

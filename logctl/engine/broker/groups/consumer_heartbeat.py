@@ -19,16 +19,15 @@ from typing import TYPE_CHECKING
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult, RequestContext
 from logctl.engine.broker.coordinators.timers import Timer
-from logctl.engine.broker.groups import consumer_records as records
 from logctl.engine.broker.groups.consumer import (
-    LEAVING_EPOCH,
-    STATIC_LEAVING_EPOCH,
     UNREVOKED,
     Assigned,
     ConsumerGroup,
     ConsumerGroupMember,
 )
 from logctl.engine.broker.groups.context import GroupContext
+from logctl.engine.broker.groups.epoch_group import LEAVING_EPOCH, STATIC_LEAVING_EPOCH
+from logctl.engine.broker.groups.epoch_rules import EpochGroupRules
 from logctl.engine.broker.groups.names import consumer_member_id
 from logctl.engine.broker.groups.reconcile import Owned, next_step
 from logctl.engine.broker.groups.settings import MOST_RECORD_BYTES
@@ -80,11 +79,13 @@ def _refuse(message: str) -> None:
     raise WireError(errors.INVALID_REQUEST, message)
 
 
-class Heartbeats:
+class Heartbeats(EpochGroupRules[ConsumerGroup]):
     """The members of consumer groups, coming, staying and going."""
 
+    group_type = ConsumerGroup
+
     def __init__(self, context: GroupContext, division: TargetAssignmentBuilder) -> None:
-        self._context = context
+        super().__init__(context)
         self._division = division
         self.migration: Migration | None = None
 
@@ -140,11 +141,8 @@ class Heartbeats:
             and caller.host == member.client_host
         )
 
-    def check_room(self, group: ConsumerGroup, member_id: str) -> None:
-        most = self._context.settings.consumer_max_size
-        if len(group.members) >= most and member_id not in group.members:
-            message = f"The consumer group has reached its maximum capacity of {most} members."
-            raise WireError(errors.GROUP_MAX_SIZE_REACHED, message)
+    def max_size(self) -> int:
+        return self._context.settings.consumer_max_size
 
     # The member of a request.
 
@@ -156,7 +154,7 @@ class Heartbeats:
         member_id = request.member_id or consumer_member_id(self._context.fresh_id())
         if request.instance_id is not None:
             return self._identify_static(result, group, member_id, joins, request)
-        member = (group.members.get(member_id) or ConsumerGroupMember(member_id)) if joins else group.member(member_id)
+        member = group.member_or_new(member_id) if joins else group.member(member_id)
         _check_epoch(member, request)
         return member
 
@@ -175,7 +173,7 @@ class Heartbeats:
             _check_epoch(existing, request)
             return existing
         if existing is None:
-            return group.members.get(member_id) or ConsumerGroupMember(member_id)
+            return group.member_or_new(member_id)
         if existing.classic is None and existing.epoch != STATIC_LEAVING_EPOCH:
             message = (
                 f"Static member {member_id} with instance id {request.instance_id} cannot join the group because the "
@@ -199,13 +197,12 @@ class Heartbeats:
     ) -> ConsumerGroupMember:
         """A static member comes back under a new member id and takes its old place with all that belongs to it."""
         target = group.target_of(former.member_id)
-        for timer in group.forget_timers(former.member_id):
-            self._context.timers.stop(timer)
-        records.drop_member(result, group, former.member_id)
+        self.stop_timers(group, former.member_id)
+        group.erase_member(result, former.member_id)
         member = replace(former, member_id=member_id, epoch=0, previous_epoch=0)
-        records.put_description(result, group, member)
-        records.put_target(result, group, member_id, target)
-        records.put_whereabouts(result, group, member)
+        group.write_description(result, member)
+        group.write_target(result, member_id, target)
+        group.write_whereabouts(result, member)
         return group.members[member_id]
 
     # What it says.
@@ -242,7 +239,7 @@ class Heartbeats:
         pattern that is new to the group matches. Answers whether the member reads other topics now."""
         is_new = after.member_id not in group.members
         if is_new or after != before:
-            records.put_description(result, group, after)
+            group.write_description(result, after)
         changed = is_new or after.topics != before.topics or after.regex != before.regex
         bump = changed
         if after.regex != before.regex:
@@ -271,35 +268,25 @@ class Heartbeats:
         )
         if step == member:
             return member
-        records.put_whereabouts(result, group, step)
+        group.write_whereabouts(result, step)
         if step.classic is None:
             self._time_revocation(result, group, step)
         return group.members[member_id]
 
     # Deadlines.
 
-    def expect(self, result: CoordinatorResult, group: ConsumerGroup, member: ConsumerGroupMember) -> None:
-        """The member's session begins anew. One of the classic protocol has a timeout of its own."""
-        session = group.sessions.get(member.member_id)
-        if session is None:
-            session = group.sessions[member.member_id] = Timer(self._session_over, group, member.member_id)
+    def session_timeout_ms(self, group: ConsumerGroup, member: ConsumerGroupMember) -> int:
+        """A member of the classic protocol has a timeout of its own."""
         if member.classic is not None:
-            timeout_ms = member.classic.session_timeout_ms
-        else:
-            timeout_ms = self._context.settings.session_timeout_ms(group.group_id)
-        self._context.timers.start(session, result.now_ms, timeout_ms)
+            return member.classic.session_timeout_ms
+        return self._context.settings.session_timeout_ms(group.group_id)
 
-    def expect_all(self, result: CoordinatorResult, group: ConsumerGroup) -> None:
-        """After a load: every session and every revocation begins anew."""
+    def loaded(self, result: CoordinatorResult, group: ConsumerGroup) -> None:
+        """Every session and every revocation begins anew."""
+        super().loaded(result, group)
         for member in group.members.values():
-            self.expect(result, group, member)
             if member.classic is None:
                 self._time_revocation(result, group, member)
-
-    def _session_over(self, result: CoordinatorResult, group: ConsumerGroup, member_id: str) -> None:
-        member = group.members.get(member_id)
-        if member is not None:
-            self.fence(result, group, [member])
 
     def _time_revocation(self, result: CoordinatorResult, group: ConsumerGroup, member: ConsumerGroupMember) -> None:
         running = group.rebalances.pop(member.member_id, None)
@@ -327,7 +314,7 @@ class Heartbeats:
         else:
             member = self.static_member(group, request.instance_id, request.member_id)
         if request.instance_id is not None and request.member_epoch == STATIC_LEAVING_EPOCH:
-            records.put_whereabouts(result, group, replace(member, epoch=STATIC_LEAVING_EPOCH, revoking={}))
+            group.write_whereabouts(result, replace(member, epoch=STATIC_LEAVING_EPOCH, revoking={}))
         else:
             self.fence(result, group, [member])
         return ConsumerGroupHeartbeatResponse(member_id=member.member_id, member_epoch=request.member_epoch)
@@ -339,18 +326,17 @@ class Heartbeats:
         if not gone:
             return
         for member in gone:
-            for timer in group.forget_timers(member.member_id):
-                self._context.timers.stop(timer)
+            self.stop_timers(group, member.member_id)
         assert self.migration is not None
         if self.migration.may_downgrade(group, gone):
             self.migration.downgrade(result, group, gone)
             return
         for member in gone:
-            records.drop_member(result, group, member.member_id)
+            group.erase_member(result, member.member_id)
         self._division.drop_unread_regexes(result, group)
-        records.put_epoch(result, group, group.epoch + 1, self._division.metadata_hash(group))
+        group.write_epoch(result, group.epoch + 1, self._division.metadata_hash(group))
         if group.is_empty:  # nothing is left to assign; the next member does not wait for that
-            records.put_target_epoch(result, group, group.epoch, group.assignment_timestamp)
+            group.write_target_epoch(result, group.epoch, group.assignment_timestamp)
 
     def _answer(self, group: ConsumerGroup, member: ConsumerGroupMember) -> ConsumerGroupHeartbeatResponse:
         return ConsumerGroupHeartbeatResponse(

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import Any
 
 from logctl.engine.broker.coordinators.timers import Timers
 from logctl.engine.broker.groups.classic import ClassicGroup
-from logctl.engine.broker.groups.consumer import ConsumerGroup
+from logctl.engine.broker.groups.epoch_group import EpochGroup
 from logctl.engine.broker.groups.settings import GroupSettings
 from logctl.engine.controller.image import Image
 
-Group = ClassicGroup | ConsumerGroup
+Group = ClassicGroup | EpochGroup[Any, Any]
 
 
 @dataclass(slots=True, eq=False)

@@ -23,6 +23,7 @@ from logctl.wire.errors import WireError
 if TYPE_CHECKING:
     from logctl.engine.broker.coordinators.partition import CoordinatorPartition
     from logctl.engine.broker.groups.shard import Shard
+    from logctl.engine.broker.groups.share.settings import ShareGroupSettings
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
@@ -56,9 +57,21 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
         self._clock = clock
         self._timers = Timers()
         self._version = 0
+        self._share_settings: dict[str | None, ShareGroupSettings] = {}
+        """By group id; under None, those of all groups without configs."""
 
     def _overrides(self, group_id: str) -> Mapping[str, str]:
         return self._image.configs.get((ResourceType.GROUP, group_id), {})
+
+    def share_settings(self, group_id: str) -> ShareGroupSettings:
+        """The settings that hold for a share group now, whichever node coordinates it. Costs two look-ups."""
+        key = group_id if (ResourceType.GROUP, group_id) in self._image.configs else None
+        settings = self._share_settings.get(key)
+        if settings is None:
+            from logctl.engine.broker.groups.share.settings import ShareGroupSettings
+
+            settings = self._share_settings[key] = ShareGroupSettings.read(self.settings, group_id)
+        return settings
 
     def _new_shard(self, replica: Replica) -> Shard:
         from logctl.engine.broker.groups.shard import Shard
@@ -71,12 +84,15 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
 
     def start(self, image: Image, version: int, now_ms: int) -> None:
         self._version = version
+        self._share_settings.clear()
         super().start(image, version, now_ms)
 
     def apply(self, delta: Delta, version: int, now_ms: int) -> None:
         self._image, self._version = delta.new, version
         for coordinator in self._coordinators.values():
             coordinator.shard.see(delta.new, version, topics_came=bool(delta.created))
+        if delta.configs:
+            self._share_settings.clear()
         if any(kind == ResourceType.BROKER for kind, _ in delta.configs):
             self._configure()
         super().apply(delta, version, now_ms)

@@ -8,8 +8,8 @@ from typing import Final
 from logctl.engine.broker.groups.classic import ClassicGroup, ClassicGroupState, ClassicMember
 from logctl.engine.broker.groups.consumer import ConsumerGroup, ConsumerGroupMember, Target
 from logctl.engine.broker.groups.context import Group
-from logctl.wire import errors
-from logctl.wire.errors import WireError
+from logctl.engine.broker.groups.epoch_group import EpochGroup
+from logctl.engine.broker.groups.epoch_rules import not_found
 from logctl.wire.messages.consumer_group_describe import Assignment, TopicPartitions
 from logctl.wire.messages.consumer_group_describe import DescribedGroup as DescribedConsumerGroup
 from logctl.wire.messages.consumer_group_describe import Member as DescribedMember
@@ -22,18 +22,15 @@ CONSUMER_MEMBER: Final = 1
 
 def listed(group: Group) -> ListedGroup:
     """One line of ListGroups."""
-    if isinstance(group, ConsumerGroup):
-        return ListedGroup(group.group_id, "consumer", group.state, "consumer")
+    if isinstance(group, EpochGroup):
+        return ListedGroup(group.group_id, group.kind, group.state, group.kind)
     return ListedGroup(group.group_id, group.protocol_type or "", group.state.value, "classic")
 
 
 def described(group: Group | None, group_id: str) -> DescribedGroup:
     """A group of the classic protocol. Raises WireError GROUP_ID_NOT_FOUND for any other."""
-    if group is None:
-        raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
-    if isinstance(group, ConsumerGroup):
-        message = f"Group {group_id} is not a classic group. It uses group.protocol=consumer."
-        raise WireError(errors.GROUP_ID_NOT_FOUND, message)
+    if not isinstance(group, ClassicGroup):
+        raise not_found(group, group_id, ClassicGroup.kind)
     is_stable = group.state is ClassicGroupState.STABLE
     return DescribedGroup(
         group_id=group_id,
@@ -60,11 +57,8 @@ def described_consumer_group(
     group: Group | None, group_id: str, names: Mapping[bytes, str], default_assignor: str
 ) -> DescribedConsumerGroup:
     """A group of the consumer protocol; `names` are those of topics by id. Raises WireError GROUP_ID_NOT_FOUND."""
-    if group is None:
-        raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
-    if isinstance(group, ClassicGroup):
-        message = f"Group {group_id} is not a consumer group. It uses the classic group protocol."
-        raise WireError(errors.GROUP_ID_NOT_FOUND, message)
+    if not isinstance(group, ConsumerGroup):
+        raise not_found(group, group_id, ConsumerGroup.kind)
     return DescribedConsumerGroup(
         group_id=group_id,
         group_state=group.state,

@@ -17,7 +17,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult
-from logctl.engine.broker.groups import consumer_records as records
 from logctl.engine.broker.groups import subscription
 from logctl.engine.broker.groups.classic import CONSUMER, ClassicGroup, ClassicGroupState, ClassicMember
 from logctl.engine.broker.groups.classic_rebalance import ClassicRebalance
@@ -52,7 +51,7 @@ class Migration:
         self._rounds.dissolve(result, classic, errors.REBALANCE_IN_PROGRESS)
         result.append(GroupMetadataKey(classic.group_id))
         group.metadata_hash = self._division.metadata_hash(group)
-        records.everything(result, group)
+        group.all_records(result)
         self._context.groups[group.group_id] = group
         for member in group.members.values():
             self._heartbeats.expect(result, group, member)
@@ -142,7 +141,7 @@ class Migration:
     ) -> ClassicGroup:
         """The remaining members as a classic group."""
         left = {member.member_id for member in gone}
-        records.tombstones(result, group)
+        group.tombstones(result)
         for member_id in list(group.members):
             for timer in group.forget_timers(member_id):
                 self._context.timers.stop(timer)

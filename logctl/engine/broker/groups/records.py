@@ -1,8 +1,7 @@
 """Records of `__consumer_offsets` as entries and back; for their framing see `wire.stored.framing`.
 
-Types: 0 and 1 committed offsets, 2 classic groups, 3-8 and 16 consumer groups (KIP-848). Everything else (share groups
-10-15, streams groups 17-23, and what comes after this version) is not decoded; the coordinator keeps such records as
-they are. Versions are those Apache Kafka 4.3 writes.
+Types: 0 and 1 committed offsets, 2 classic groups, and those of `KIND_OF_RECORD`. Other types are not decoded; the
+coordinator keeps such records as they are. Versions are those Apache Kafka 4.3 writes.
 """
 
 from __future__ import annotations
@@ -20,7 +19,11 @@ from logctl.wire.stored.group_metadata import GroupMetadataValue
 from logctl.wire.stored.offset_commit import OffsetCommitKey, OffsetCommitValue
 
 LEGACY_OFFSET: Final = 0
-SERVED: Final = frozenset({LEGACY_OFFSET, 1, 2, 3, 4, 5, 6, 7, 8, 16})
+KIND_OF_RECORD: Final = {
+    **dict.fromkeys((3, 4, 5, 6, 7, 8, 16), "consumer"),
+}
+"""The kind of group that each type of record belongs to; `shard._rules_type` names the rules of each kind."""
+SERVED: Final = frozenset({LEGACY_OFFSET, 1, 2, *KIND_OF_RECORD})
 NO_EXPIRY: Final = -1
 _INT16: Final = Struct(">h")
 _INT32: Final = Struct(">i")

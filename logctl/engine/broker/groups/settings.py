@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 from logctl.engine.broker.groups.assignors import assignor_name
+from logctl.engine.config import catalogue
+from logctl.engine.controller.group_configs import effective_value
 
 NEW_MEMBER_JOIN_TIMEOUT_MS: Final = 5 * 60 * 1000
 """How long a join of a member that has no id of its own yet may wait; Apache's constant."""
@@ -21,6 +23,7 @@ REGEX_REFRESH_MIN_MS: Final = 10 * 1000
 class SettingsSource(Protocol):
     """The node's settings, by Apache's names."""
 
+    def value(self, name: str) -> Any: ...
     def integer(self, name: str) -> int: ...
     def text(self, name: str) -> str: ...
     def items(self, name: str) -> list[str]: ...
@@ -33,8 +36,14 @@ def _no_overrides(_group_id: str) -> Mapping[str, str]:
     return {}
 
 
+def _default(name: str) -> Any:
+    setting = catalogue.broker_settings()[name]
+    return catalogue.parse(setting, setting.default)
+
+
 class GroupSettings(NamedTuple):
-    """Defaults are Apache's. `overrides` answers the dynamic configs of one group (resource type GROUP)."""
+    """Defaults are Apache's. `overrides` answers the dynamic configs of one group (resource type GROUP), and
+    `node_value` any setting of the node by its name."""
 
     min_session_timeout_ms: int = 6_000
     max_session_timeout_ms: int = 1_800_000
@@ -52,6 +61,7 @@ class GroupSettings(NamedTuple):
     offsets_retention_ms: int = 10_080 * 60_000
     offsets_retention_check_interval_ms: int = 600_000
     overrides: Overrides = _no_overrides
+    node_value: Callable[[str], Any] = _default
 
     @classmethod
     def read(cls, source: SettingsSource, overrides: Overrides = _no_overrides) -> GroupSettings:
@@ -72,7 +82,12 @@ class GroupSettings(NamedTuple):
             offsets_retention_ms=source.integer("offsets.retention.minutes") * 60_000,
             offsets_retention_check_interval_ms=source.integer("offsets.retention.check.interval.ms"),
             overrides=overrides,
+            node_value=source.value,
         )
+
+    def effective(self, group_id: str, name: str) -> Any:
+        """The typed value of the group config `name`, such as `share.session.timeout.ms`, that holds for a group."""
+        return effective_value(name, self.overrides(group_id).get(name), self.node_value)
 
     @property
     def may_upgrade(self) -> bool:

@@ -5,8 +5,10 @@ changes, and timers that are due. All output is in the `CoordinatorResult`. Grou
 rules of their kind:
 
     classic groups     classic_rebalance.py            state in classic.py
-    consumer groups    consumer_heartbeat.py, consumer_classic.py, target_assignment.py, reconcile.py   state in
-    consumer.py
+    all other kinds    epoch_rules.py                  state and records in epoch_group.py, which these extend:
+    consumer groups    consumer_heartbeat.py, consumer_classic.py, target_assignment.py, reconcile.py, consumer.py
+    share groups       share/
+    streams groups     streams/
     from kind to kind  migration.py
     offsets            commits.py           state in offsets.py
 
@@ -19,7 +21,7 @@ Records of types that are not served are passed over; they stay in the log.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from logctl.engine.broker.coordinators.result import (
     CoordinatorResult,
@@ -28,14 +30,16 @@ from logctl.engine.broker.coordinators.result import (
     RequestContext,
 )
 from logctl.engine.broker.coordinators.timers import Timers
-from logctl.engine.broker.groups import consumer_records, records
-from logctl.engine.broker.groups.classic import ClassicGroup, ClassicGroupState
+from logctl.engine.broker.groups import records
+from logctl.engine.broker.groups.classic import ClassicGroup
 from logctl.engine.broker.groups.classic_rebalance import ClassicRebalance, join_failure
 from logctl.engine.broker.groups.commits import Commits, expiry_of
-from logctl.engine.broker.groups.consumer import FIRST_EPOCH, ConsumerGroup
+from logctl.engine.broker.groups.consumer import ConsumerGroup
 from logctl.engine.broker.groups.consumer_classic import ClassicMembers
 from logctl.engine.broker.groups.consumer_heartbeat import Heartbeats, check_request
 from logctl.engine.broker.groups.context import Group, GroupContext
+from logctl.engine.broker.groups.epoch_group import FIRST_EPOCH, EpochGroup
+from logctl.engine.broker.groups.epoch_rules import EpochGroupRules
 from logctl.engine.broker.groups.migration import Migration
 from logctl.engine.broker.groups.offsets import CommittedOffsets
 from logctl.engine.broker.groups.settings import MOST_RECORD_BYTES, GroupSettings
@@ -51,9 +55,10 @@ from logctl.wire.messages.offset_commit import OffsetCommitRequest, OffsetCommit
 from logctl.wire.messages.offset_delete import OffsetDeleteRequest, OffsetDeleteResponse
 from logctl.wire.messages.offset_fetch import OffsetFetchRequestGroup, OffsetFetchResponseGroup
 from logctl.wire.messages.sync_group import SyncGroupRequest
-from logctl.wire.stored.consumer_group_metadata import ConsumerGroupMetadataKey
 from logctl.wire.stored.group_metadata import GroupMetadataKey
 from logctl.wire.stored.offset_commit import OffsetCommitKey
+
+RulesType = TypeVar("RulesType", bound=EpochGroupRules[Any])
 
 
 class Shard:
@@ -73,6 +78,17 @@ class Shard:
         self._heartbeats.migration = self._migration
         self._classic_members = ClassicMembers(context, self._heartbeats, self._migration, self._division)
         self._commits = Commits(context, self.offsets, self._rounds)
+        self._rules: dict[str, EpochGroupRules[Any]] = {ConsumerGroup.kind: self._heartbeats}
+
+    def rules(self, rules_type: type[RulesType]) -> RulesType:
+        """The rules of one kind of group, which serve its requests."""
+        return cast(RulesType, self._rules_of(rules_type.group_type.kind))
+
+    def _rules_of(self, kind: str) -> EpochGroupRules[Any]:
+        rules = self._rules.get(kind)
+        if rules is None:
+            rules = self._rules[kind] = _rules_type(kind)(self._context)
+        return rules
 
     # What comes from outside.
 
@@ -80,17 +96,20 @@ class Shard:
         self._context.settings = settings
 
     def see(self, image: Image, version: int, topics_came: bool) -> None:
-        """The cluster has changed: consumer groups look at their topics at their next heartbeat."""
+        """The cluster has changed: groups look at their topics at their next heartbeat."""
         self._context.image, self._context.image_version = image, version
         if topics_came:
             self._context.topics_version = version
         for group in self.groups.values():
-            if isinstance(group, ConsumerGroup):
+            if isinstance(group, EpochGroup):
                 group.refresh_at_ms = 0
 
     def forget_topics(self, result: CoordinatorResult, topics: frozenset[str]) -> None:
         """Topics were deleted, and with them what was read of them."""
         self.offsets.drop_topics(result, topics)
+        for group in self.groups.values():
+            if isinstance(group, EpochGroup):
+                self._rules_of(group.kind).topics_deleted(result, group)
 
     # The log.
 
@@ -114,7 +133,7 @@ class Shard:
         elif isinstance(key, GroupMetadataKey):
             self._replay_classic(key.group, value, wall_ms)
         else:
-            self._replay_consumer(entry)
+            self._replay_epoch_group(entry)
 
     def _replay_classic(self, group_id: str, value: Any, wall_ms: int) -> None:
         if value is not None:
@@ -122,19 +141,19 @@ class Shard:
         elif isinstance(self.groups.get(group_id), ClassicGroup):
             del self.groups[group_id]
 
-    def _replay_consumer(self, entry: RecordToAppend) -> None:
+    def _replay_epoch_group(self, entry: RecordToAppend) -> None:
         key: Any = entry.key
-        group = self.groups.get(key.group_id)
-        if isinstance(entry.key, ConsumerGroupMetadataKey) and entry.value is None:
-            if isinstance(group, ConsumerGroup):
-                del self.groups[key.group_id]
-            return
-        if not isinstance(group, ConsumerGroup):
+        group_type = self._rules_of(records.KIND_OF_RECORD[key.api_key]).group_type
+        group: Any = self.groups.get(key.group_id)
+        if type(group) is not group_type:
             if entry.value is None:
                 return
             # Offsets may have made a simple group of that name before.
-            group = self.groups[key.group_id] = ConsumerGroup(key.group_id)
-        consumer_records.replay(group, entry)
+            group = self.groups[key.group_id] = group_type(key.group_id)
+        if entry.value is None and type(key) is group_type.record_types.epoch_key:
+            del self.groups[key.group_id]
+        else:
+            group.replay(entry)
 
     def replay_marker(self, producer_id: int, commit: bool) -> None:
         """The end of a transaction that has written offsets here."""
@@ -144,8 +163,8 @@ class Shard:
         """The log is replayed: sessions begin, groups that have grown too large rebalance, and offsets of deleted
         topics are dropped."""
         for group in list(self.groups.values()):
-            if isinstance(group, ConsumerGroup):
-                self._heartbeats.expect_all(result, group)
+            if isinstance(group, EpochGroup):
+                self._rules_of(group.kind).loaded(result, group)
                 continue
             self._rounds.expect_all(result, group)
             if len(group.members) > self._context.settings.classic_max_size:
@@ -160,9 +179,7 @@ class Shard:
             if isinstance(group, ClassicGroup):
                 self._rounds.dissolve(result, group, errors.NOT_COORDINATOR)
             else:
-                for member_id in group.members:
-                    for timer in group.forget_timers(member_id):
-                        self._context.timers.stop(timer)
+                self._rules_of(group.kind).unload(group)
 
     # The classic protocol.
 
@@ -188,9 +205,12 @@ class Shard:
         if isinstance(group, ConsumerGroup) and not group.is_empty:
             self._classic_members.join(result, group, caller, request, reply)
             return
+        if isinstance(group, EpochGroup) and (not group.is_empty or group.kind == "share"):
+            result.answer(reply, join_failure(errors.INCONSISTENT_GROUP_PROTOCOL, ""))
+            return
         if group is None and request.member_id:
             raise WireError(errors.UNKNOWN_MEMBER_ID)
-        if isinstance(group, ConsumerGroup):
+        if isinstance(group, EpochGroup):
             self._bury(result, group)
             group = None
         if group is not None:
@@ -227,12 +247,14 @@ class Shard:
             return LeaveGroupResponse(members=unknown)
         if isinstance(group, ClassicGroup):
             return self._rounds.leave(result, group, request)
+        if not isinstance(group, ConsumerGroup):
+            raise WireError(errors.UNKNOWN_MEMBER_ID)
         return self._classic_members.leave(result, group, request)
 
-    def _group_of_member(self, group_id: str) -> Group:
+    def _group_of_member(self, group_id: str) -> ClassicGroup | ConsumerGroup:
         _check_group_id(group_id)
         group = self.groups.get(group_id)
-        if group is None:
+        if not isinstance(group, (ClassicGroup, ConsumerGroup)):
             raise WireError(errors.UNKNOWN_MEMBER_ID)
         return group
 
@@ -243,12 +265,12 @@ class Shard:
     ) -> ConsumerGroupHeartbeatResponse:
         """ConsumerGroupHeartbeat. Raises WireError."""
         check_request(request, caller.version, self._context.settings.consumer_assignors)
-        group = self.groups.get(request.group_id)
-        if request.member_epoch < 0:
-            return self._heartbeats.leave(result, _consumer(group, request.group_id), request)
         if request.member_epoch == 0:
-            group = self._consumer_group_to_join(result, group, request.group_id)
-        group = _consumer(group, request.group_id)
+            group = self._consumer_group_to_join(result, request.group_id)
+        else:
+            group = self._heartbeats.group(request.group_id)
+        if request.member_epoch < 0:
+            return self._heartbeats.leave(result, group, request)
         try:
             return self._heartbeats.beat(result, group, caller, request)
         except WireError:
@@ -256,15 +278,11 @@ class Shard:
                 del self.groups[group.group_id]
             raise
 
-    def _consumer_group_to_join(self, result: CoordinatorResult, group: Group | None, group_id: str) -> ConsumerGroup:
-        if isinstance(group, ConsumerGroup):
-            return group
-        if group is not None and not group.is_empty:
+    def _consumer_group_to_join(self, result: CoordinatorResult, group_id: str) -> ConsumerGroup:
+        group = self.groups.get(group_id)
+        if isinstance(group, ClassicGroup) and not group.is_empty:
             return self._migration.upgrade(result, group)
-        if group is not None:
-            self._bury(result, group)
-        group = self.groups[group_id] = ConsumerGroup(group_id)
-        return group
+        return self._heartbeats.group_to_join(result, group_id)
 
     # Offsets.
 
@@ -323,12 +341,15 @@ class Shard:
 
     def _bury(self, result: CoordinatorResult, group: Group) -> None:
         """Tombstones for the group itself; its offsets stay."""
-        del self.groups[group.group_id]
-        if isinstance(group, ConsumerGroup):
-            consumer_records.tombstones(result, group)
+        if isinstance(group, ClassicGroup):
+            self._rounds.bury(result, group)
         else:
-            self._rounds.dissolve(result, group, errors.UNKNOWN_MEMBER_ID)
-            result.append(GroupMetadataKey(group.group_id))
+            self._rules_of(group.kind).bury(result, group)
+
+
+def _rules_type(kind: str) -> type[EpochGroupRules[Any]]:
+    """The rules of a kind of group. The imports are late, so that a node without such groups does without them."""
+    raise KeyError(kind)
 
 
 def difference(live: Shard, loaded: Shard) -> list[str]:
@@ -346,27 +367,9 @@ def difference(live: Shard, loaded: Shard) -> list[str]:
 
 
 def _durable(group: Group | None) -> object:
-    """What records say of a group."""
-    if group is None:
-        return None
-    if isinstance(group, ClassicGroup):
-        if group.state in (ClassicGroupState.STABLE, ClassicGroupState.EMPTY) and group.written is not None:
-            assert group.written == group.stored(), f"{group.group_id} was changed without a record"
-        return ("classic", group.written)
-    named = (group.static, group.targets, group.regexes, group.owners)
-    epochs = (group.epoch, group.metadata_hash, group.assignment_epoch, group.assignment_timestamp)
-    return ("consumer", group.members, named, epochs)
+    return None if group is None else group.durable()
 
 
 def _check_group_id(group_id: str) -> None:
     if not group_id:
         raise WireError(errors.INVALID_GROUP_ID)
-
-
-def _consumer(group: Group | None, group_id: str) -> ConsumerGroup:
-    if group is None:
-        raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
-    if isinstance(group, ClassicGroup):
-        message = f"Group {group_id} is not a consumer group. It uses the classic group protocol."
-        raise WireError(errors.GROUP_ID_NOT_FOUND, message)
-    return group

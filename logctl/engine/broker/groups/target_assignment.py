@@ -2,25 +2,23 @@
 
 Every step here is taken while a heartbeat or join of one member is answered, as in Apache Kafka: nothing runs on its
 own. The group epoch rises when a member's subscription changes, when a member goes, or when the *metadata hash* shows
-that a topic the group reads has come, gone or grown. The hash is ours, not Apache's: where a directory changes hands
-the new coordinator sees another number, and divides once more, with the same outcome.
+that a topic the group reads has come, gone or grown.
 
 A new target is computed at most once in `group.consumer.assignment.interval.ms`, so that many joins cost few divisions.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from hashlib import blake2b
+from collections.abc import Callable, Mapping
 from typing import Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult
-from logctl.engine.broker.groups import consumer_records as records
 from logctl.engine.broker.groups.assignors import Assignor, MemberSubscription
 from logctl.engine.broker.groups.assignors.range import assign_ranges
 from logctl.engine.broker.groups.assignors.uniform import assign_uniformly
-from logctl.engine.broker.groups.consumer import ConsumerGroup, ConsumerGroupMember, ResolvedRegex
+from logctl.engine.broker.groups.consumer import ConsumerGroup, ConsumerGroupMember, ResolvedRegex, Target
 from logctl.engine.broker.groups.context import GroupContext
+from logctl.engine.broker.groups.epoch_rules import is_assignment_due, topics_hash
 from logctl.engine.broker.groups.regex import InvalidPattern, matching
 from logctl.engine.broker.groups.settings import METADATA_REFRESH_MS, REGEX_REFRESH_MIN_MS
 from logctl.wire import errors
@@ -43,16 +41,7 @@ class TargetAssignmentBuilder:
         return frozenset(topics[name].topic_id for name in group.topics_of(member) if name in topics)
 
     def metadata_hash(self, group: ConsumerGroup) -> int:
-        """A signed 64-bit number that changes when the topics the group reads do; 0 when there are none."""
-        topics = self._context.image.topics
-        names = sorted({name for name in group.subscribed_names() if name in topics})
-        if not names:
-            return 0
-        digest = blake2b(digest_size=8)
-        for name in names:
-            topic = topics[name]
-            digest.update(b"%b%d/%b;" % (topic.topic_id, len(topic.partitions), name.encode()))
-        return int.from_bytes(digest.digest(), "big", signed=True)
+        return topics_hash(self._context.image, group.subscribed_names())
 
     def refresh(self, result: CoordinatorResult, group: ConsumerGroup, bump: bool) -> None:
         """Raise the group epoch if `bump` says so or the topics have changed; look again in an hour at the latest."""
@@ -60,10 +49,10 @@ class TargetAssignmentBuilder:
             return
         metadata_hash = self.metadata_hash(group)
         if bump or metadata_hash != group.metadata_hash:
-            records.put_epoch(result, group, group.epoch + 1, metadata_hash)
+            group.write_epoch(result, group.epoch + 1, metadata_hash)
         group.refresh_at_ms = result.now_ms + METADATA_REFRESH_MS
         if group.has_partition_metadata:
-            records.drop_partition_metadata(result, group)
+            group.erase_partition_metadata(result)
 
     # Patterns.
 
@@ -91,7 +80,7 @@ class TargetAssignmentBuilder:
             before = group.regexes.get(regex)
             changed |= topics != (before.topics if before else frozenset())
             resolved = ResolvedRegex(topics, self._context.image_version, result.wall_ms)
-            records.put_regex(result, group, regex, resolved)
+            group.write_regex(result, regex, resolved)
         return changed
 
     def refresh_regexes(
@@ -114,23 +103,16 @@ class TargetAssignmentBuilder:
     def drop_unread_regexes(self, result: CoordinatorResult, group: ConsumerGroup) -> None:
         read = {member.regex for member in group.members.values()}
         for regex in [regex for regex in group.regexes if regex not in read]:
-            records.drop_regex(result, group, regex)
+            group.write_regex(result, regex, None)
 
     # Targets.
 
     def divide(self, result: CoordinatorResult, group: ConsumerGroup) -> None:
         """Compute a target for the group epoch, unless there is one or the last is too fresh."""
-        if group.epoch <= group.assignment_epoch:
-            return
-        interval_ms = self._context.settings.assignment_interval_ms(group.group_id)
-        if group.assignment_timestamp and 0 <= result.wall_ms - group.assignment_timestamp < interval_ms:
-            return
-        for member_id, target in self._new_targets(group).items():
-            if group.targets.get(member_id) != target:
-                records.put_target(result, group, member_id, target)
-        records.put_target_epoch(result, group, group.epoch, result.wall_ms)
+        if is_assignment_due(group, result.wall_ms, self._context.settings.assignment_interval_ms(group.group_id)):
+            group.write_targets(result, self._new_targets(group))
 
-    def _new_targets(self, group: ConsumerGroup) -> dict[str, dict[bytes, frozenset[int]]]:
+    def _new_targets(self, group: ConsumerGroup) -> Mapping[str, Target]:
         wishes = {
             member_id: MemberSubscription(self.topic_ids(group, member), member.instance_id, group.target_of(member_id))
             for member_id, member in group.members.items()
