@@ -16,6 +16,7 @@ from logctl.engine.broker.groups import records
 from logctl.engine.broker.groups.settings import GroupSettings
 from logctl.engine.broker.groups.shard import Shard, difference
 from logctl.engine.broker.groups.subscription import write_assignment
+from logctl.engine.config.settings import Settings
 from logctl.engine.controller.image import Image, PartitionRegistration, TopicImage
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -71,7 +72,7 @@ class Stage:
 
     def __init__(self, topics: dict[str, int] | None = None, **settings: Any) -> None:
         self.now_ms = 1_000_000
-        self.settings = GroupSettings(**settings)
+        self.settings = GroupSettings(**{"node_value": Settings({}).value, **settings})
         self.timers = Timers()
         self.log: list[tuple[bytes, bytes | None]] = []
         self._numbers = count(1)

@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple, Protocol
 
 from logctl.engine.broker.groups.assignors import assignor_name
-from logctl.engine.config import catalogue
 from logctl.engine.controller.group_configs import effective_value
 
 NEW_MEMBER_JOIN_TIMEOUT_MS: Final = 5 * 60 * 1000
@@ -36,9 +35,8 @@ def _no_overrides(_group_id: str) -> Mapping[str, str]:
     return {}
 
 
-def _default(name: str) -> Any:
-    setting = catalogue.broker_settings()[name]
-    return catalogue.parse(setting, setting.default)
+def _no_node(name: str) -> Any:
+    raise KeyError(name)
 
 
 class GroupSettings(NamedTuple):
@@ -61,7 +59,7 @@ class GroupSettings(NamedTuple):
     offsets_retention_ms: int = 10_080 * 60_000
     offsets_retention_check_interval_ms: int = 600_000
     overrides: Overrides = _no_overrides
-    node_value: Callable[[str], Any] = _default
+    node_value: Callable[[str], Any] = _no_node
 
     @classmethod
     def read(cls, source: SettingsSource, overrides: Overrides = _no_overrides) -> GroupSettings:
