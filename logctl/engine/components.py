@@ -56,6 +56,7 @@ from logctl.wire.messages.broker_registration import Listener as Endpoint
 
 if TYPE_CHECKING:
     from logctl.engine.broker.jobs import JobRunner
+    from logctl.engine.broker.log_levels import LogLevels
     from logctl.tier.store import ObjectStore
 
 LogEvent = Callable[[str, str], None]
@@ -80,6 +81,7 @@ class NodeComponents:
         clock: Callable[[], int],
         wall: WallClock | None = None,
         jitter: Callable[[int], int] = lambda limit: 0,
+        log_levels: LogLevels | None = None,
     ) -> None:
         """Reads the metadata log. Raises OperationFailed when it cannot be used, DiskFault."""
         self.settings = settings
@@ -127,6 +129,7 @@ class NodeComponents:
             waiting=waiting,
             sessions=FetchSessions(settings.integer("max.incremental.fetch.session.cache.slots"), self._session_id),
             log_event=log_event,
+            log_levels=log_levels,
         )
 
     @property

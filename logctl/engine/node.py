@@ -32,6 +32,7 @@ from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.identifiers import new_uuid
 from logctl.common.node_description import LocalNode, publish, withdraw
 from logctl.common.process_log import ProcessLog
+from logctl.engine.broker.log_levels import LogLevels
 from logctl.engine.broker.partitions.directory_watch import Reopenings, is_worth_waiting
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
@@ -114,7 +115,8 @@ class NodeProcess:
         self.on_ready: list[Callable[[list[str]], None]] = []
         """Called with the addresses when the first request can be answered."""
         self._node_log_path = node_log_path
-        self._log_event = node_log.log_event
+        self._log_levels = LogLevels(node_log.log_event)
+        self._log_event = self._log_levels.log_event
         self._clock = NodeClock(self._log_event)
         self._disk = NodeDisk()
         self._folders = LogDirSetup(settings, self._disk, self._log_event)
@@ -135,7 +137,7 @@ class NodeProcess:
         """Everything up to `ready`. Raises LogctlError; `close` must be called then."""
         begun = time.monotonic()
         self._log_event("start", f"logctl {this_build()} on Python {sys.version.split()[0]}")
-        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
+        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_levels)
         self._folders.lock()
         self._monitor = _monitor(self.settings, self._folders.paths[0], self._loop)
         if format_if_new and self._folders.are_new:
@@ -172,7 +174,7 @@ class NodeProcess:
         begun = time.monotonic()
         self._reopens, self._stopping = False, None
         self._renew_loop()
-        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
+        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_levels)
         try:
             self._open(running, self._folders.identities(), begun)
         except (LogctlError, WireError) as error:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import UsageError
 from logctl.common.ports import port_owner
+from logctl.engine.broker.log_levels import LogLevels
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
@@ -52,15 +53,14 @@ _LOOK_S: Final = 1.0
 class RunningNode:
     """Call `open`, `listen`, `start`, and after the loop has run `stop`, in this order; `release` in any case."""
 
-    def __init__(
-        self, settings: Settings, disk: Disk, clock: NodeClock, loop: TickLoop, log_event: Callable[[str, str], None]
-    ) -> None:
+    def __init__(self, settings: Settings, disk: Disk, clock: NodeClock, loop: TickLoop, log_levels: LogLevels) -> None:
         """Raises UsageError for settings of listeners or of remote storage that cannot be used."""
         self.settings = settings
         self._disk = disk
         self._clock = clock
         self._loop = loop
-        self._log_event = log_event
+        self._log_levels = log_levels
+        self._log_event = log_levels.log_event
         self._secured = _secured_listeners(settings)
         self._store = _remote_store(settings)
         self._parts: NodeComponents
@@ -92,6 +92,7 @@ class RunningNode:
             clock=self._clock.now_ms,
             wall=self._clock.wall,
             jitter=randrange,
+            log_levels=self._log_levels,
         )
         self._server = Server(self._parts.broker, limits_of(self.settings), self._log_event, clock=self._clock.now_ms)
         self._server.secured = self._secured

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.broker.log_levels import PERMITS, LogLevels
 from logctl.engine.broker.request import HERE
 from logctl.security import acl
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
@@ -68,8 +69,9 @@ class _Reported:
 class Authorization:
     """`index` is None without an authorizer. `report(message)` writes a refusal to the node's log."""
 
-    def __init__(self, index: AclIndex | None, report: Callable[[str], None]) -> None:
+    def __init__(self, index: AclIndex | None, report: Callable[[str], None], levels: LogLevels) -> None:
         self._index = index
+        self._levels = levels
         self.report = report
         self._reported: dict[str, _Reported] = {}
         self._entries: dict[bytes, AccessControlEntry] = {}
@@ -102,8 +104,12 @@ class Authorization:
         if len(self._entries) != len(acls) or records is None:
             changed = self._take(acls, self._entries.keys() ^ acls.keys()) or changed
         if changed:
-            for listener in self.listeners:
-                listener()
+            self.recheck()
+
+    def recheck(self) -> None:
+        """Make every connection's next requests take the general path, which checks and logs them."""
+        for listener in self.listeners:
+            listener()
 
     def _take(self, acls: Mapping[bytes, AccessControlEntry], ids: Iterable[bytes]) -> bool:
         assert self._index is not None
@@ -151,6 +157,9 @@ class Authorization:
         else:
             decision = _NOT_LOADED
         if decision.allowed:
+            if reported and PERMITS not in self._levels.hidden:
+                permit = f"may {operation.name} {resource.name} {name!r} ({API[request.api_key].name})"
+                self._levels.log_event(PERMITS, f"{peer.principal} from {peer.host} {permit}: {decision.reason}")
             return True
         if reported:
             remedy = ""

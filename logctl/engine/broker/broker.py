@@ -17,6 +17,7 @@ from logctl.engine.broker.authorization import FORBIDDEN, Authorization
 from logctl.engine.broker.component import ComponentList
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.broker.groups.coordinator import GroupCoordinator
+from logctl.engine.broker.log_levels import LogLevels
 from logctl.engine.broker.metadata.controller_tasks import ControllerTasks
 from logctl.engine.broker.metadata.forwarding import FORWARDED, Forwarding
 from logctl.engine.broker.partitions.log_cleaner import LogCleaner
@@ -76,7 +77,7 @@ class NodeSettings(Protocol):
 
 
 class Broker:
-    """One node's broker. `log_event` writes a kind and a sentence to the node's log."""
+    """One node's broker. `log_event` writes a kind and a sentence to the node's log, through `log_levels`."""
 
     def __init__(
         self,
@@ -90,6 +91,7 @@ class Broker:
         waiting: DelayedOperationPurgatory,
         sessions: FetchSessions,
         log_event: Callable[[str, str], None],
+        log_levels: LogLevels | None = None,
     ) -> None:
         self.node_id = node_id
         self.cluster_id = cluster_id
@@ -104,7 +106,8 @@ class Broker:
         self.waiting = waiting
         self.sessions = sessions
         self.log_event = log_event
-        self.authorization = Authorization(settings.authorizer(), lambda message: log_event("authorization", message))
+        self.log_levels = log_levels or LogLevels(log_event)
+        self.authorization = Authorization(settings.authorizer(), partial(log_event, "authorization"), self.log_levels)
         self.producer_ids = ProducerIds(self)
         self.groups = GroupCoordinator(node_id, settings, replicas, waiting, replicas.new_id, self.clock, log_event)
         self.transactions = TransactionCoordinator(self)
@@ -235,8 +238,8 @@ class Broker:
         route = dispatch.route(request.api_key)
         try:
             self.authorization.check(request)
-            if route.check is not None and not request.peer.at_controller:
-                route.check(self, request)
+            if route.check and not request.peer.at_controller and (answer := route.check(self, request)) is not None:
+                return answer
             if self._belongs_elsewhere(request):
                 self._forwarding.forward(request, now_ms)
                 return PARKED

@@ -161,8 +161,9 @@ class Route(NamedTuple):
 
     handle: Handler
     refused: Refusal
-    check: Callable[[Broker, Request[Any]], None] | None = None
-    """Runs on the broker that the client has asked, before a request is forwarded. Raises WireError."""
+    check: Callable[[Broker, Request[Any]], Answer] | None = None
+    """Runs on the broker that the client has asked, before a request is forwarded. Returns None, or the answer in place
+    of the handler's. Raises WireError."""
 
 
 @cache

@@ -379,6 +379,8 @@ class Connection:
             self.parked = request
         elif answer is not NO_RESPONSE:
             self.place(request, answer)
+        if server.log_request(request):
+            return
         if isinstance(answer, AfterAppend | AfterReplication) and answer.only is not None:
             refuse = answer.refuse if isinstance(answer, AfterReplication) else None
             self.path.learn(view[start:stop], request, answer.only, refuse)

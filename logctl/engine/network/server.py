@@ -24,6 +24,7 @@ from collections.abc import Callable, Mapping, Sequence
 from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.broker.log_levels import PERMITS, REQUESTS
 from logctl.engine.broker.request import Request
 from logctl.engine.broker.request_codec import said, server_error
 from logctl.engine.log.disk import DiskFault
@@ -436,6 +437,15 @@ class Server:
         if self.quotas.time is not None and started_ns:
             count_time(self, request, self.quotas.time, self.work_ns() - started_ns, answer)
         return answer
+
+    def log_request(self, request: Request[Any]) -> bool:
+        """Log the request if the level asks for that. Returns whether every request must take the general path."""
+        levels = self.broker.log_levels
+        if REQUESTS not in levels.hidden:
+            peer = request.peer
+            client = f"{peer.principal} at {peer.host}:{peer.port} with client id {request.client_id!r}"
+            levels.log_event(REQUESTS, f"{said(request)}, {request.size} bytes, from {client}")
+        return REQUESTS not in levels.hidden or PERMITS not in levels.hidden
 
     def failed(self, request: Request[Any]) -> Message | None:
         """Log the unexpected exception that is being handled, and make an error response if the API has one."""

@@ -137,9 +137,13 @@ def test_groups_and_client_metrics_have_settings_too(logctl: Logctl, fresh: Fres
 
 
 @ONE_NODE
-def test_loggers_tell_their_levels(cluster: MatrixCluster, logctl: Logctl) -> None:
-    levels = settings(logctl, "--broker-logger", "1")
-    assert levels["root"] in ("INFO", "WARN", "ERROR", "OFF", "DEBUG", "TRACE")
+def test_a_logger_takes_a_level_and_returns_to_that_of_root(logctl: Logctl) -> None:
+    loggers, name = ("--broker-logger", "1"), "kafka.request.logger"
+    logctl("config", "set", *loggers, f"{name}=FATAL")
+    assert settings(logctl, *loggers)[name] == "FATAL"
+    logctl("config", "unset", *loggers, name)
+    levels = settings(logctl, *loggers)
+    assert levels[name] == levels["root"] != "FATAL"
 
 
 @ONE_NODE

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.common.errors import UsageError
 from logctl.engine.broker.authorization import FORBIDDEN
+from logctl.engine.broker.configs.loggers import alter_loggers
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.configs import AlterRequest, AlterResponse, alter_configs, response_to, wanted_by
@@ -21,6 +22,8 @@ _BY_NAME: Final = {ResourceType.TOPIC: AclResource.TOPIC, ResourceType.GROUP: Ac
 
 
 def handle(broker: Broker, request: Request[AlterRequest], now_ms: int) -> Answer:
+    if (answer := alter_loggers(broker, request)) is not None:
+        return answer
     body = request.body
     checked = [(one, _refusal(broker, request, one.resource_type, one.resource_name)) for one in body.resources]
     accepted: Any = type(body)(
@@ -37,10 +40,12 @@ def handle(broker: Broker, request: Request[AlterRequest], now_ms: int) -> Answe
     )
 
 
-def check(broker: Broker, request: Request[AlterRequest]) -> None:
-    """Refuse a change that a listener cannot take: only this broker has the files. Raises WireError."""
-    if not broker.authorization.may_on_cluster(request, AclOperation.ALTER_CONFIGS):
-        return
+def check(broker: Broker, request: Request[AlterRequest]) -> Answer:
+    """Answer a change of this broker's loggers. Refuse a change that a listener cannot take: only this broker has the
+    files. Raises WireError."""
+    answer = alter_loggers(broker, request)
+    if answer is not None or not broker.authorization.may_on_cluster(request, AclOperation.ALTER_CONFIGS):
+        return answer
     for part in request.body.resources:
         if part.resource_type != ResourceType.BROKER or not part.resource_name:
             continue
@@ -48,6 +53,7 @@ def check(broker: Broker, request: Request[AlterRequest]) -> None:
             _check_listeners(broker, request.body, part)
         elif any(config.name.startswith(("listener.", "ssl.", "sasl.")) for config in part.configs):
             raise _of_another_broker(broker, part.resource_name)
+    return None
 
 
 def _check_listeners(broker: Broker, body: AlterRequest, part: Any) -> None:
@@ -84,5 +90,5 @@ def _refusal(broker: Broker, request: Request[Any], resource_type: int, name: st
     if resource_type == ResourceType.BROKER and elsewhere:
         return _of_another_broker(broker, name)
     if resource_type == ResourceType.BROKER_LOGGER:
-        return WireError(errors.INVALID_REQUEST, "The log level of this node cannot be changed")
+        return WireError(errors.INVALID_REQUEST, "The level of a logger is changed with IncrementalAlterConfigs")
     return None

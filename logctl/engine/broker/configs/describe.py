@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.engine.broker.log_levels import LOGGERS
 from logctl.engine.controller import group_configs, metrics_configs
 from logctl.engine.controller.config_types import ConfigDefinition, ConfigSource, ConfigType, normal
 from logctl.engine.controller.config_types import ConfigSynonym as Layer
@@ -116,11 +117,11 @@ def _of_another_broker(broker: Broker, name: str) -> WireError:
 
 
 def of_logger(broker: Broker, name: str) -> Iterator[Shown]:
-    """The one logger of this node. Raises WireError INVALID_REQUEST for another node's."""
+    """The loggers of this node. Raises WireError INVALID_REQUEST for another node's."""
     if name != str(broker.node_id):
         raise _of_another_broker(broker, name)
-    meaning = "The only logger of this node; its level is fixed."
-    return iter([Shown("root", [Layer("root", "INFO", ConfigSource.LOGGER)], True, False, _STRING, meaning)])
+    layers = (Layer(logger, broker.log_levels.level_of(logger), ConfigSource.LOGGER) for logger in LOGGERS)
+    return (Shown(layer.name, [layer], False, False, _STRING, "The logger's level.") for layer in layers)
 
 
 def of_all_brokers(broker: Broker) -> Iterator[Shown]:

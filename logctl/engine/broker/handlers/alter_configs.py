@@ -4,7 +4,7 @@ Settings that are not named go back to their defaults; IncrementalAlterConfigs h
 there: each resource succeeds or fails as a whole, the answer leaves when the change is committed and in force on this
 node.
 
-Not implemented: levels of loggers (the node's log has one), alter.config.policy.class.name (a Java class).
+Not implemented: alter.config.policy.class.name (a Java class).
 """
 
 from __future__ import annotations

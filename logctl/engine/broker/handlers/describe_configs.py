@@ -4,8 +4,6 @@ Version 3 adds types and documentation, version 4 is flexible. Every value has i
 (`configs/describe.py`). The broker named "" stands for all brokers and has only what was set for them; the settings of
 another broker must be requested from that broker. Passwords and unknown dynamic settings are never shown. The
 documentation of a setting says when this node does not act on it.
-
-Not implemented: loggers with levels; the node's log is the one logger, named root, at INFO.
 """
 
 from __future__ import annotations

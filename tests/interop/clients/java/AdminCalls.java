@@ -187,8 +187,22 @@ public final class AdminCalls {
         call("describeConfigs nowhere", () -> admin.describeConfigs(List.of(new ConfigResource(ConfigResource.Type.TOPIC, "nothing"))));
         call("listConfigResources", () -> admin.listConfigResources());
         call("listConfigResources groups", () -> admin.listConfigResources(Set.of(ConfigResource.Type.GROUP), new ListConfigResourcesOptions()));
+        loggers();
         call("incrementalAlterConfigs back", () -> admin.incrementalAlterConfigs(Map.of(
                 everyBroker, List.of(remove("log.retention.hours")), group, List.of(remove("consumer.session.timeout.ms")))));
+    }
+
+    private void loggers() {
+        ConfigResource loggers = new ConfigResource(ConfigResource.Type.BROKER_LOGGER, "1");
+        String requests = "kafka.request.logger";
+        List<AlterConfigOp> changes = List.of(set(requests, "ERROR"), set(requests, "error"), set("no.such", "INFO"),
+                append(requests, "INFO"), remove("root"));
+        for (AlterConfigOp change : changes) {
+            call("incrementalAlterConfigs logger " + changes.indexOf(change),
+                    () -> admin.incrementalAlterConfigs(Map.of(loggers, List.of(change))));
+        }
+        call("describeConfigs logger", () -> entries(loggers, new DescribeConfigsOptions()).stream()
+                .filter(entry -> entry.name().equals(requests)).toList());
     }
 
     private Collection<ConfigEntry> entries(ConfigResource resource, DescribeConfigsOptions options) throws Exception {

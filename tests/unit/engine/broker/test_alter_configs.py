@@ -120,7 +120,7 @@ def test_refusals_and_changes_share_an_answer(node: Assembled) -> None:
     assert {(one.resource_type, one.resource_name): one.error_code for one in answer.responses} == {
         (BROKER, "7"): errors.INVALID_REQUEST,
         (TOPIC, "orders"): errors.NONE,
-        (LOGGER, "1"): errors.INVALID_REQUEST,
+        (LOGGER, "1"): errors.NONE,
     }
 
 
