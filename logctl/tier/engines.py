@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import Declined, UsageError
 from logctl.tier.aiven_settings import plugin_store
 from logctl.tier.metadata_configs import KEEPS_ALL, losing_configs
-from logctl.tier.names import METADATA_TOPIC, PLUGIN_METADATA_LEVEL, SWITCH_SETTING, URL_SETTING
+from logctl.tier.names import METADATA_TOPIC, PLUGIN_FEATURE_LEVELS, PLUGIN_METADATA_LEVEL, SWITCH_SETTING, URL_SETTING
 from logctl.tier.store_url import StoreUrl, parse_url
 
 KAFKA_WITH_PLUGIN: Final = "4.3.1"
@@ -52,6 +52,12 @@ def needs_fetched_plugin(settings: Mapping[str, str]) -> bool:
     return bool(own_url(settings)) and not _is_set(settings, PLUGIN_CLASS) and not _is_set(settings, PLUGIN_PATH)
 
 
+def required_metadata_level(features: Mapping[str, int]) -> int:
+    """Return the metadata.version of the oldest Apache Kafka that reads a cluster with these feature levels."""
+    is_newer = any(features.get(name, 0) > level for name, level in PLUGIN_FEATURE_LEVELS.items())
+    return max(features.get("metadata.version", 0), PLUGIN_METADATA_LEVEL + 1 if is_newer else 0)
+
+
 def kafka_version_for(settings: Mapping[str, str], metadata_level: int) -> str | None:
     """The Apache Kafka to run when none is named; None for the default. `metadata_level` is 0 in a new cluster."""
     can_tier = own_url(settings) and apache_obstacle(settings, KAFKA_WITH_PLUGIN, metadata_level) is None
@@ -79,7 +85,7 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
     if metadata_level > PLUGIN_METADATA_LEVEL and (is_release or needs_fetched_plugin(settings)):
         return TierObstacle(
             f"Aiven's tiered storage plugin from Maven needs Apache Kafka {_RELEASE}, which cannot read this "
-            "cluster's newer metadata.version",
+            "cluster's newer metadata.version or share.version",
             f"set {PLUGIN_PATH} to a build of Aiven's tiered storage plugin that loads in Apache Kafka 4.4, and "
             "run Apache Kafka 4.4",
         )

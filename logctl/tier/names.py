@@ -22,6 +22,8 @@ SECRET_SETTINGS: Final = (S3_KEY_ID, S3_SECRET_KEY, S3_SESSION_TOKEN, GCS_CREDEN
 PLUGIN_METADATA_LEVEL: Final = 30
 """4.3-IV0, the newest metadata.version of an Apache Kafka that loads Aiven's plugin. A new cluster with tiered storage
 begins there, because the level cannot be lowered later."""
+PLUGIN_FEATURE_LEVELS: Final = {"metadata.version": PLUGIN_METADATA_LEVEL, "share.version": 1}
+"""The features of which that Apache Kafka lacks the highest level. It cannot replay the record of a higher level."""
 
 
 class TierTask(IntEnum):

@@ -41,10 +41,7 @@ LOSSES: Final = {
         "Apache Kafka 4 refuses SCRAM logins from librdkafka before 2.6.1, which older builds of kcat use: upgrade "
         "such clients first",
     ),
-    "logctl": (
-        "logctl's own broker does not serve share groups, streams groups or two-phase commits: their clients stop "
-        "working, and their stored state is kept",
-    ),
+    "logctl": ("logctl's own broker does not serve two-phase commits: end them first, or their clients stop working",),
 }
 """By the new engine."""
 METRICS_WARNINGS: Final = {

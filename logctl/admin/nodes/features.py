@@ -19,7 +19,7 @@ from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.tier.names import PLUGIN_METADATA_LEVEL
+from logctl.tier.names import PLUGIN_FEATURE_LEVELS
 
 METADATA_VERSION: Final = "metadata.version"
 
@@ -41,8 +41,9 @@ _SINCE: Final = {
 }
 """Feature -> at which level a new cluster runs it, from which release of Apache Kafka on."""
 
+_NO_RETURN: Final = "once metadata.version is raised, older brokers cannot join, and a downgrade may be impossible"
 _NO_PLUGIN: Final = (
-    "if you later switch the nodes to Apache Kafka, the new metadata.version requires release 4.4, which "
+    "if you later switch the nodes to Apache Kafka, the new level requires release 4.4, which "
     "cannot load the tiered storage plugin that logctl downloads: tiered topics would need your own build of the plugin"
 )
 
@@ -253,16 +254,15 @@ class ChangeFeatures(NamedTuple):
         return Undo("feature.update", f"{verb} {_levels(before)}", arguments, Risk.DISRUPTIVE)
 
     def _warnings(self, changes: list[Change]) -> tuple[str, ...]:
-        change = next((change for change in changes if change.resource.name == METADATA_VERSION), None)
-        if self.how == RAISE and change is not None:
-            ends_plugin = (change.before or {})["level"] <= PLUGIN_METADATA_LEVEL < (change.after or {})["level"]
-            return (
-                "once metadata.version is raised, older brokers cannot join, and a downgrade may be impossible",
-                *([_NO_PLUGIN] if ends_plugin else []),
-            )
         if self.how == LOWER_EVEN_SO:
             return ("metadata that the lower feature level cannot represent will be lost",)
-        return ()
+        levels = {resource.name: range((old or {})["level"], (new or {})["level"]) for resource, old, new in changes}
+        warnings = []
+        if self.how == RAISE and METADATA_VERSION in levels:
+            warnings.append(_NO_RETURN)
+        if any(last in levels.get(name, ()) for name, last in PLUGIN_FEATURE_LEVELS.items()):
+            warnings.append(_NO_PLUGIN)
+        return tuple(warnings)
 
 
 def _check_range(name: str, state: Mapping[str, Any], level: int) -> None:

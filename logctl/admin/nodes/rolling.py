@@ -153,7 +153,7 @@ def quorum_of(cluster: Cluster, deadline: Deadline) -> Quorum | None:
 class RollingFacts(NamedTuple):
     """What a plan needs besides the partitions. `minimum`: min.insync.replicas by topic. `members`: the running
     brokers, the brokers with replicas, and the voters. `hidden`: by broker, the number of topics that the user may not
-    describe. `accepted`: warnings about the operation as a whole."""
+    describe."""
 
     controller: int
     minimum: Mapping[str, int]
@@ -162,7 +162,6 @@ class RollingFacts(NamedTuple):
     members: frozenset[int] = frozenset()
     observers: frozenset[int] = frozenset()
     hidden: Mapping[int, int] = MappingProxyType({})
-    accepted: tuple[str, ...] = ()
 
     def turn(self, node_id: int, is_running: bool) -> tuple[bool, bool]:
         """A sort key: nodes that are down come first, and the active controller last."""
@@ -180,7 +179,7 @@ class RollingFacts(NamedTuple):
             for node_id in running
             if node_id not in down
         }
-        return *accepted_effects(effects, blocking), *self._quorum_warnings(effects), *self.accepted
+        return *accepted_effects(effects, blocking), *self._quorum_warnings(effects)
 
     def _quorum_warnings(self, stopped: Collection[int]) -> list[str]:
         if len(self.voters) > 2 or len(self.members) < 2 or self.voters.isdisjoint(stopped):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.nodes.features import METADATA_VERSION, list_features
+from logctl.admin.nodes.features import list_features
 from logctl.admin.nodes.health import look
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
@@ -19,6 +19,7 @@ from logctl.tier.engines import (
     logctl_obstacle,
     needs_fetched_plugin,
     own_url,
+    required_metadata_level,
     retention_obstacle,
 )
 from logctl.tier.metadata_configs import KEEPS_ALL
@@ -76,4 +77,4 @@ def cluster_tiering(cluster: Cluster, of_nodes: Iterable[Mapping[str, str]], dea
     values = {topic.name: {one.name: one.value for one in configs} for topic, configs in described.answers.items()}
     tiered = (name for name, configs in values.items() if configs.get(TOPIC_SWITCH) == "true")
     levels = {feature.name: feature.level for feature in list_features(cluster, deadline).found}
-    return ClusterTiering(levels.get(METADATA_VERSION, 0), tuple(sorted(tiered)), values.get(METADATA_TOPIC, {}))
+    return ClusterTiering(required_metadata_level(levels), tuple(sorted(tiered)), values.get(METADATA_TOPIC, {}))

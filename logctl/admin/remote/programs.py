@@ -47,6 +47,7 @@ from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named
 from logctl.admin.remote.survey import survey_of
+from logctl.admin.remote.unserved import unserved_uses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
@@ -223,15 +224,14 @@ def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoic
             if wanted != installed.program or not installed.is_running:
                 programs[host.name] = wanted
     hosts = tuple(host for host in machines.hosts if host.name in programs)
-    operation = ReplacePrograms(
-        machines._replace(hosts=hosts), installations, programs, choice, tuple(dict.fromkeys(warnings))
-    )
+    operation = ReplacePrograms(machines._replace(hosts=hosts), installations, programs, choice)
     for digest in {program.executable for program in programs.values() if program.flags.engine == "logctl"}:
         if digest not in (builds := operation.builds):
             message = f"no machine has the previous executable any more (digest {digest})"
             raise OperationFailed(message, "name the build with --executable FILE")
         _refuse_unreadable(session.cluster, builds[digest])
-    return operation
+        warnings += unserved_uses(session.cluster, builds[digest], machines.options.blocking, Deadline(_QUERY_S))
+    return operation._replace(warnings=tuple(dict.fromkeys(warnings)))
 
 
 class ReplacePrograms(NamedTuple):
@@ -241,7 +241,7 @@ class ReplacePrograms(NamedTuple):
     installations: Mapping[str, Installation]
     programs: Mapping[str, NodeProgram]
     choice: ProgramChoice
-    tier_warnings: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
 
     @property
     def builds(self) -> dict[str, ExecutableBuild]:
@@ -270,7 +270,7 @@ class ReplacePrograms(NamedTuple):
             Change(Resource(_KIND, name), self.installations[name].program.state(), {**wanted.state(), BY_STEP: True})
             for name, wanted in self.programs.items()
         )
-        warnings = (*self.nodes.warnings(snapshot), *self.tier_warnings)
+        warnings = (*self.nodes.warnings(snapshot), *self.warnings)
         if engine is not None:
             warnings += (*LOSSES[engine], METRICS_WARNINGS[engine], *self._inventory_warnings(engine))
         steps, resources = tuple(map(self._step, self.nodes.hosts)), tuple(change.resource for change in changes)

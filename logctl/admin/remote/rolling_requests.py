@@ -23,14 +23,12 @@ def rolling_options(blocking: bool, node_timeout: str | None) -> RollingOptions:
 
 
 class RollingTarget(NamedTuple):
-    """`nodes`: ids, or names of machines; none for all nodes. `ssh`: never take local nodes. `accepted`:
-    warnings for the plan."""
+    """`nodes`: ids, or names of machines; none for all nodes. `ssh`: never take local nodes."""
 
     nodes: tuple[str, ...]
     options: RollingOptions
     data: str | None = None
     ssh: bool = False
-    accepted: tuple[str, ...] = ()
 
     def is_remote(self, session: Session) -> bool:
         context = session.connection_settings.context
@@ -41,15 +39,13 @@ class RollingTarget(NamedTuple):
     def remote(self, session: Session) -> InventoryNodes:
         from logctl.admin.remote.services import inventory_nodes
 
-        nodes = inventory_nodes(session, self.nodes, self.options)
-        return nodes._replace(facts=nodes.facts._replace(accepted=self.accepted))
+        return inventory_nodes(session, self.nodes, self.options)
 
     def local(self, session: Session) -> RestartNodes:
         if not all(node.isdecimal() for node in self.nodes):
             message = f"the argument {' '.join(self.nodes)!r} is not a list of node ids"
             raise UsageError(message, "give each node id as a whole number")
-        nodes = RestartRequest(tuple(map(int, self.nodes)), self.options, self.data).resolve(session)
-        return nodes._replace(facts=nodes.facts._replace(accepted=self.accepted))
+        return RestartRequest(tuple(map(int, self.nodes)), self.options, self.data).resolve(session)
 
 
 class RollingRestart(NamedTuple):
@@ -91,10 +87,6 @@ class EngineSwitch(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         target = self.target
-        if self.engine == "logctl":
-            from logctl.admin.nodes.unserved import unserved_uses
-
-            target = target._replace(accepted=unserved_uses(session.cluster, target.options.blocking, session.deadline))
         if target.is_remote(session):
             return _replacement(session, target, None, self.engine, self.kafka_home)
         if self.kafka_home is not None:

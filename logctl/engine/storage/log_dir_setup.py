@@ -23,7 +23,7 @@ from logctl.engine.storage.meta_properties import (
     parse_controllers,
     read_identity,
 )
-from logctl.tier.names import PLUGIN_METADATA_LEVEL
+from logctl.tier.names import PLUGIN_FEATURE_LEVELS
 from logctl.wire.primitives import uuid_text
 
 STANDALONE: Final = "standalone"
@@ -96,7 +96,7 @@ class LogDirSetup:
         before = [read_identity(self._disk, path) for path in self.paths]
         known = next((identity.cluster_id for identity in before if identity), None)
         cluster_id = cluster_id or known or uuid_text(new_uuid())
-        lowered = {"metadata.version": PLUGIN_METADATA_LEVEL} if self._settings.remote_storage_url else {}
+        lowered = PLUGIN_FEATURE_LEVELS if self._settings.remote_storage_url else {}
         format_directories(
             self._disk,
             self.paths,

@@ -27,6 +27,7 @@ from logctl.tier.engines import (
     logctl_obstacle,
     needs_fetched_plugin,
     own_url,
+    required_metadata_level,
     retention_obstacle,
 )
 from logctl.tier.metadata_configs import KEEPS_ALL
@@ -66,7 +67,7 @@ def stored_tiering(log_dir: Path) -> StoredTiering:
     except LogctlError:
         return StoredTiering()
     tiered = sorted(name for name in image.topics if is_tiered(image.topic_configs(name)))
-    return StoredTiering(image.metadata_version, tuple(tiered))
+    return StoredTiering(required_metadata_level(image.features), tuple(tiered))
 
 
 def store_settings(settings: Mapping[str, str]) -> dict[str, str]:

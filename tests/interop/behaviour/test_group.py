@@ -135,19 +135,6 @@ def test_share_groups_begin_somewhere_and_can_be_moved(
     assert logctl("group", "list", name, "-o", "name").out == ""
 
 
-@only("apache3")
-def test_a_share_group_with_members_prevents_a_switch_to_logctl(
-    cluster: MatrixCluster, logctl: Logctl, group: Group, fresh: Fresh
-) -> None:
-    name = fresh("shared")
-    switch = "node", "switch-engine", "--to", "logctl", "--data", str(cluster.folder), "--dry-run"
-    with share_member(cluster.bootstrap, name, group.topic):
-        effect = f"the members of these share groups would stop working: {name}"
-        assert effect in " ".join(logctl(*switch, code=5).err.split())
-        accepted = logctl(*switch, "--blocking")
-        assert effect in " ".join((accepted.out + accepted.err).split())
-
-
 @only("apache", "apache3")
 def test_streams_groups_are_told_by_what_their_tasks_read(
     cluster: MatrixCluster, logctl: Logctl, group: Group, fresh: Fresh

@@ -10,7 +10,14 @@ from support.fakes.controller import Cluster, new_topic
 from logctl.admin.nodes.tiered_switch import ClusterTiering
 from logctl.common.errors import Declined, UsageError
 from logctl.local.apache.tiering import refuse_expiring_metadata, tier_choice
-from logctl.tier.engines import PLUGIN_CLASS, PLUGIN_PATH, apache_obstacle, kafka_version_for, logctl_obstacle
+from logctl.tier.engines import (
+    PLUGIN_CLASS,
+    PLUGIN_PATH,
+    apache_obstacle,
+    kafka_version_for,
+    logctl_obstacle,
+    required_metadata_level,
+)
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING, URL_SETTING
 
 AIVEN = "io.aiven.kafka.tieredstorage"
@@ -138,3 +145,8 @@ def test_a_store_that_cannot_be_used_is_switched_off_unless_it_was_named_for_thi
     assert tier_choice(settings, "4.3.1", tmp_path, print).applied(settings) == {SWITCH_SETTING: "false"}
     with pytest.raises(UsageError, match="unmounted does not exist"):
         tier_choice(settings, "4.3.1", tmp_path, print, [URL_SETTING])
+
+
+@pytest.mark.parametrize(("metadata", "share", "level"), [(0, 0, 0), (30, 1, 30), (30, 2, 31), (33, 0, 33)])
+def test_dead_letter_queues_need_the_newer_apache_kafka_too(metadata: int, share: int, level: int) -> None:
+    assert required_metadata_level({"metadata.version": metadata, "share.version": share}) == level

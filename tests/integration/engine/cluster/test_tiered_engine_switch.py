@@ -50,8 +50,9 @@ def test_every_way_to_an_engine_without_the_store_is_refused(tmp_path: Path) -> 
         (tmp_path / "plan.json").write_text(plan)
 
         create_tiered(folder.address, "orders")
-        raised = folder.admin("cluster", "feature-upgrade", "metadata.version=4.4", "--dry-run", "-o", "json").out
-        assert "cannot load the tiered storage plugin" in raised
+        for level in ("metadata.version=4.4", "share.version=2"):
+            raised = folder.admin("cluster", "feature-upgrade", level, "--dry-run", "-o", "json").out
+            assert "cannot load the tiered storage plugin" in raised
         processes = [node.pid for node in local_nodes.nodes_in(folder.path)]
         reason = "Aiven's tiered storage plugin from Maven needs Apache Kafka 4.3, not 4.4.0"
         assert f"{UNREADABLE}{reason}" in refusal(*switch, "-y")
