@@ -17,7 +17,7 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import NamedTuple
 
-from logctl.engine.simulation.__main__ import new_world
+from logctl.engine.simulation.__main__ import WORKLOADS, new_world
 from logctl.engine.simulation.single_node import SingleNodeSimulation
 
 _COLUMNS = 5
@@ -81,11 +81,12 @@ def main() -> int:
     parser.add_argument("--storage", action="store_true", help="compaction, retention and moves, for --minutes")
     parser.add_argument("--transactions", action="store_true", help="transactions in addition to --storage")
     parser.add_argument("--tiering", action="store_true", help="tiered storage, for --minutes")
+    parser.add_argument("--shares", action="store_true", help="share and streams groups in addition to --transactions")
     parser.add_argument("--processes", type=int, default=1, help="how many at a time (1)")
     parser.add_argument("--journal", type=Path, help="where to write down what is done, and to go on from")
     given = parser.parse_args()
     length = f"{given.events} events" if given.nodes == 1 else f"{given.minutes} minutes"
-    scenarios = {name: getattr(given, name) for name in ("tiering", "transactions", "storage")}
+    scenarios = {name: getattr(given, name) for name in WORKLOADS}
     if any(scenarios.values()):
         length = f"{given.minutes} minutes of {next(filter(scenarios.get, scenarios))}"
     done = read_journal(given.journal, f"{given.nodes} nodes, {length}") if given.journal else []

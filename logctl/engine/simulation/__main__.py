@@ -1,6 +1,7 @@
 """Run one seed and print its trace as it happens: `python -m logctl.engine.simulation --seed N`, one node with
 `--events M`, several with `--nodes 3 --minutes 10`. `--storage` runs compaction, retention and moves instead, and
-`--transactions` adds transactions to those. `--tiering` runs tiered storage. Processor time goes to stderr."""
+`--transactions` adds transactions to those. `--tiering` runs tiered storage, `--shares` share groups and a streams
+group. Processor time goes to stderr."""
 
 from __future__ import annotations
 
@@ -11,6 +12,7 @@ import traceback
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.engine.simulation.storage import StorageSimulation
 from logctl.engine.simulation.tiering import TieringSimulation
@@ -18,9 +20,14 @@ from logctl.engine.simulation.transactions import TransactionSimulation
 
 EVENTS = 150
 MINUTES = 1.0
+WORKLOADS = ("shares", "tiering", "transactions", "storage")
 
 
-def new_world(seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool) -> SimulatedCluster:
+def new_world(
+    seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool, shares: bool
+) -> SimulatedCluster:
+    if shares:
+        return ShareSimulation(seed, nodes)
     if tiering:
         return TieringSimulation(seed, nodes)
     if transactions:
@@ -46,7 +53,7 @@ def main(arguments: list[str] | None = None) -> int:
         type=float,
         default=MINUTES,
         help="length of the simulation in simulated minutes; applies only if --nodes is above 1, or if --storage, "
-        f"--transactions or --tiering is given (default: {MINUTES})",
+        f"--transactions, --tiering or --shares is given (default: {MINUTES})",
     )
     parser.add_argument(
         "--storage", action="store_true", help="test compaction, retention and replica moves on simulated nodes"
@@ -57,11 +64,14 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument(
         "--tiering", action="store_true", help="test tiered storage on simulated nodes with a failing object store"
     )
+    parser.add_argument(
+        "--shares",
+        action="store_true",
+        help="test share and streams groups on simulated nodes (implies --transactions)",
+    )
     parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the simulation trace")
     given = parser.parse_args(arguments)
-    world = new_world(
-        given.seed, given.nodes, storage=given.storage, transactions=given.transactions, tiering=given.tiering
-    )
+    world = new_world(given.seed, given.nodes, **{name: getattr(given, name) for name in WORKLOADS})
     begun_s = time.process_time()
     if not given.last:
         print(*world.trace.lines, sep="\n")

@@ -123,6 +123,10 @@ class RoutedSession:
         self._request_metadata()
         return False
 
+    def leader_of(self, partition: tuple[bytes, int]) -> int:
+        """The node that leads the partition, or -1 while none is known and reached."""
+        return self._leaders[partition] if self.reaches_leader(partition) else -1
+
     @property
     def has_coordinator(self) -> bool:
         return self._coordinator is not None and self._coordinator.connected

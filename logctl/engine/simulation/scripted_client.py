@@ -41,10 +41,10 @@ class CoordinatorOf(NamedTuple):
 
 
 class ScriptedRequest(NamedTuple):
-    """A request to a coordinator, to the leader of a partition, or to any node. `code_of` finds the error code in the
-    response."""
+    """A request to a coordinator, to the leader of a partition, to a node by its id, or to any node. `code_of` finds
+    the error code in the response."""
 
-    target: CoordinatorOf | Partition | None
+    target: CoordinatorOf | Partition | int | None
     body: Message
     version: int
     code_of: Callable[[Any], int] = lambda response: response.error_code
@@ -86,10 +86,11 @@ class ScriptedClient(SimulatedClient):
         session, (target, body, version, _) = self.session, call
         if target is None:
             session.ask(body, version, self._resume)
-        elif isinstance(target, CoordinatorOf):
-            if not session.reaches(self._coordinators[target]):
+        elif isinstance(target, CoordinatorOf | int):
+            node_id = target if isinstance(target, int) else self._coordinators[target]
+            if not session.reaches(node_id):
                 return False
-            session.ask_node(self._coordinators[target], body, version, self._resume)
+            session.ask_node(node_id, body, version, self._resume)
         elif session.reaches_leader(target):
             session.ask_leader(target, body, version, self._resume)
         else:

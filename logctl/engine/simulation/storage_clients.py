@@ -19,7 +19,7 @@ from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, Co
 from logctl.wire.records import NO_TIMESTAMP, NewRecord, build_batch, stamp_max_timestamp
 
 LOG_DIRS: Final = ("/data/a", "/data/b")
-_TOPICS: Final = ("table-a", "table-b", "table-c")
+RECREATED_TOPICS: Final = ("table-a", "table-b", "table-c")
 _KEYS: Final = 12
 _FOREVER: Final = str((1 << 63) - 1)
 
@@ -31,7 +31,7 @@ class KeyedProducer(SimulatedProducer):
     def some_topic(self) -> ExpectedTopic | None:
         """Each topic rests for a third of the time, so that retention can empty its log."""
         topic = super().some_topic()
-        resting = _TOPICS[int(self.world.time() / 3) % len(_TOPICS)]
+        resting = RECREATED_TOPICS[int(self.world.time() / 3) % len(RECREATED_TOPICS)]
         return None if topic is None or topic.name == resting or self.finishing else topic
 
     def new_batch(self, partition: Partition, producer_id: int, epoch: int, sequence: int) -> SentBatch:
@@ -69,12 +69,12 @@ class TopicRecreator(ClusterAdministrator):
         topics = self.world.ledger.topics
         if self.session.pending or self.finishing:
             return
-        missing = [name for name in _TOPICS if name not in topics]
+        missing = [name for name in RECREATED_TOPICS if name not in topics]
         unsure = [topic for topic in topics.values() if topic.may_be_gone]
         if missing:
             self.create(missing[0], 1)
         elif unsure or self.random.random() < self.delete_probability:
-            topic = self.random.choice(unsure or [topic for topic in topics.values() if topic.name in _TOPICS])
+            topic = self.random.choice(unsure or [topic for topic in topics.values() if topic.name in RECREATED_TOPICS])
             self.session.ask(_trigger_request(topic, 0), 0, lambda response: None)
             self.delete(topic)
         else:

@@ -1,0 +1,129 @@
+"""The simulation of share groups: the simulation of transactions (`transactions.py`) with two share groups as its
+consumers, and a streams group. Every fourth seed has tiered topics.
+
+In the end every group must pass the records that were committed when the faults stopped. The other invariants are in
+`share_invariants.py`, `streams_members.py` and `coordinator_invariants.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from random import Random
+from typing import Final
+
+from logctl.engine.broker.groups.names import OFFSETS_TOPIC
+from logctl.engine.simulation.client_ledger import Partition
+from logctl.engine.simulation.clients import SimulatedClient
+from logctl.engine.simulation.machine import Machine
+from logctl.engine.simulation.remote_storage import STORE_URL, SimulatedBucket
+from logctl.engine.simulation.share_clients import (
+    HEARTBEAT_MS,
+    SESSION_TIMEOUT_MS,
+    BurstProducer,
+    ShareTopicKeeper,
+    SimulatedShareMember,
+    StartOffsetWatcher,
+)
+from logctl.engine.simulation.share_invariants import LOCK_MS, ShareLedger, SimulatedShareGroup
+from logctl.engine.simulation.storage_clients import StorageOperator
+from logctl.engine.simulation.streams_members import SimulatedStreamsMember
+from logctl.engine.simulation.transaction_clients import TransactionWriter
+from logctl.engine.simulation.transactions import TransactionSimulation
+from logctl.tier.names import URL_SETTING
+from logctl.wire.offsets_topic import partition_for
+
+_SETTINGS: Final = {
+    "group.share.record.lock.duration.ms": str(LOCK_MS),
+    "group.share.min.record.lock.duration.ms": str(LOCK_MS),
+    "group.share.partition.max.record.locks": "100",
+    "group.share.initialize.retry.interval.ms": "2000",
+    "group.streams.initial.rebalance.delay.ms": "300",
+    "group.streams.num.standby.replicas": "1",
+    "share.coordinator.state.topic.num.partitions": "2",
+    "share.coordinator.state.topic.segment.bytes": "3000",
+    "share.coordinator.state.topic.prune.interval.ms": "1000",
+    "share.coordinator.cold.partition.snapshot.interval.ms": "2000",
+    **{
+        f"group.{kind}.{bound}{name}": str(value)
+        for kind in ("share", "streams")
+        for bound in ("", "min.")
+        for name, value in (("session.timeout.ms", SESSION_TIMEOUT_MS), ("heartbeat.interval.ms", HEARTBEAT_MS))
+    },
+}
+_TIERED: Final = {
+    URL_SETTING: STORE_URL,
+    "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+    "remote.log.manager.task.interval.ms": "300",
+}
+_SEEDS_WITH_TIERING: Final = 4
+
+
+class ShareSimulation(TransactionSimulation):
+    ledger: ShareLedger
+    ledger_type = ShareLedger
+
+    def __init__(self, seed: int, nodes: int = 1, settings: Mapping[str, str] = {}) -> None:
+        choose = Random(f"shares {seed}").choice
+        self.is_tiered = seed % _SEEDS_WITH_TIERING == _SEEDS_WITH_TIERING - 1
+        self._end_offsets: dict[Partition, int] = {}
+        settings = {
+            **_SETTINGS,
+            **(_TIERED if self.is_tiered else {}),
+            "share.coordinator.snapshot.update.records.per.snapshot": choose(("0", "3", "20")),
+            "group.share.assignment.interval.ms": choose(("0", "1000")),
+            "group.streams.assignment.interval.ms": choose(("0", "1000")),
+            **settings,
+        }
+        super().__init__(seed, nodes, settings)
+        self.events = {**self.events, "power for all": 4}
+        self._crash_after = {kind: chance / 5 for kind, chance in self._crash_after.items()}
+        if self.is_tiered:
+            bucket = SimulatedBucket(lambda node_id, change: self.trace.note(f"node-{node_id}", "store", change))
+            for machine in self.machines.values():
+                machine.bucket = bucket
+
+    def _create_clients(self) -> list[SimulatedClient]:
+        has_queue = self.random.random() < 0.5
+        groups = [
+            SimulatedShareGroup("committed", True, has_queue, self.random.choice((2, 3, 5))),
+            SimulatedShareGroup("uncommitted", False, not has_queue, self.random.choice((2, 3, 5))),
+        ]
+        self.ledger.groups = {group.name: group for group in groups}
+        self.reassigner = StorageOperator(self, "operator", self.node_ids)
+        self.reassigner.change_probability = self.random.choice((0.05, 0.2, 0.6))
+        self.streams_members = [SimulatedStreamsMember(self, f"streams-{number}") for number in (1, 2, 3)]
+        return [
+            ShareTopicKeeper(self, "admin"),
+            BurstProducer(self, "plain", -1),
+            TransactionWriter(self, "writer", "writer-", (2 if self.features["transaction.version"] == 2 else 1,)),
+            *(SimulatedShareMember(self, f"{group.name[:6]}-{n}", group) for group in groups for n in (1, 2, 3)),
+            StartOffsetWatcher(self, "watcher"),
+            *self.streams_members,
+            self.reassigner,
+        ]
+
+    def coordinator_of(self, group: str) -> int:
+        image = self.invariants.newest
+        topic = image and image.topics.get(OFFSETS_TOPIC)
+        return topic.partitions[partition_for(group, len(topic.partitions))].leader if topic else -1
+
+    def node_ticked(self, machine: Machine) -> None:
+        if machine.node is None:
+            return
+        self.ledger.note_tick(machine.node_id, self.time())
+        for replica in machine.node.broker.replicas:
+            if replica.is_leader:
+                self.ledger.note_leader(machine.node_id, machine.starts, replica)
+        super().node_ticked(machine)
+
+    def _begin_recovery(self) -> None:
+        self._end_offsets = self.ledger.end_offsets()
+        super()._begin_recovery()
+
+    def _late_clients(self) -> str:
+        """Producers go on until the groups have caught up: a stored start offset moves with the next write."""
+        return self.ledger.backlog(self._end_offsets) or super()._late_clients()
+
+    def _last_comparison(self) -> None:
+        self.ledger.check_histories()
+        super()._last_comparison()
