@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.engine.broker.node_channel import NodeChannel
 from logctl.engine.broker.request import MARKER_LANE
 from logctl.engine.broker.transactions.marker_writer import Marker, write_markers
-from logctl.engine.broker.transactions.node_channel import NodeChannel
 from logctl.engine.broker.transactions.transaction import COMMITTED, Codes, TopicPartition, Transaction, by_topic
 from logctl.wire import errors
 from logctl.wire.messages.write_txn_markers import WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest

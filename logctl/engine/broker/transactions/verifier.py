@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.broker.node_channel import NodeChannel
 from logctl.engine.broker.request import VERIFICATION_LANE
-from logctl.engine.broker.transactions.node_channel import NodeChannel
 from logctl.engine.broker.transactions.shard import ProducerIdentity
 from logctl.engine.broker.transactions.transaction import EPOCH_PER_TRANSACTION, Codes, TopicPartition, by_topic
 from logctl.wire import errors
