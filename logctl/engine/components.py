@@ -40,6 +40,7 @@ from logctl.engine.controller.brokers import start_broker, stop_broker
 from logctl.engine.controller.decision import ControllerSettings, TokenSettings
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import Image, ResourceType
+from logctl.engine.controller.names import SHARE_STATE_TOPIC
 from logctl.engine.controller.tiered_topics import is_tiered
 from logctl.engine.controller.versions import ENGINE_FEATURE, ENGINE_LEVEL, MIN_ISR_FEATURE, SUPPORTED_FEATURES
 from logctl.engine.listeners.between_nodes import check_cluster_member, inter_broker_of
@@ -290,11 +291,22 @@ class NodeComponents:
             self.broker.copy_replicas(copying_pace(self.settings))
             for coordinator in self.broker.coordinators:
                 coordinator.start(image, applied_offset, self._clock())
+            self._start_share_coordinator(image, applied_offset)
             self._start_tiered_storage(image)
         self.broker.client_quotas.configure(image.quotas)
         metadata.listeners += (self._image_changed, self.broker.uptime.image_changed)
         if metadata.image is not image:
             self._image_changed(image, metadata.image, None)
+
+    def _start_share_coordinator(self, image: Image, applied_offset: int) -> None:
+        """Does nothing before the cluster has the coordinator's topic, and after the first start."""
+        broker = self.broker
+        if broker.share_coordinator is None and SHARE_STATE_TOPIC in image.topics:
+            from logctl.engine.broker.shares.state.coordinator import ShareCoordinator
+
+            broker.share_coordinator = coordinator = broker.components.add(ShareCoordinator(broker))
+            broker.coordinators.append(coordinator)
+            coordinator.start(image, applied_offset, self._clock())
 
     def _start_tiered_storage(self, image: Image) -> None:
         if self._remote_storage is not None:
@@ -376,6 +388,7 @@ class NodeComponents:
             self.replicas.apply(delta, now_ms)
             for coordinator in self.broker.coordinators:
                 coordinator.apply(delta, self.metadata.applied_offset, now_ms)
+            self._start_share_coordinator(new, self.metadata.applied_offset)
             if self.broker.tier is not None:
                 self.broker.tier.apply(delta)
         for message in news(delta, self.settings.described()):

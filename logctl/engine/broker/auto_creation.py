@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine.controller.names import TRANSACTION_TOPIC
+from logctl.engine.controller.names import SHARE_STATE_TOPIC, TRANSACTION_TOPIC
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 _INTERNAL: Final = {
     "__consumer_offsets": "offsets.topic",
     TRANSACTION_TOPIC: "transaction.state.log",
+    SHARE_STATE_TOPIC: "share.coordinator.state.topic",
     METADATA_TOPIC: "rlmm.config.remote.log.metadata.topic",
 }
 """Internal topics are made with settings of their own."""
@@ -78,6 +79,12 @@ def _topic(broker: Broker, name: str) -> CreatableTopic:
             "compression.type": "uncompressed",
             "min.insync.replicas": str(_min_in_sync(broker, f"{prefix}.min.isr", factor)),
             "unclean.leader.election.enable": "false",
+        }
+    elif name == SHARE_STATE_TOPIC:
+        configs |= {
+            "cleanup.policy": "delete",
+            "min.insync.replicas": str(_min_in_sync(broker, f"{prefix}.min.isr", factor)),
+            "retention.ms": "-1",
         }
     return CreatableTopic(
         name=name,

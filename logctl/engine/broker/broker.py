@@ -37,6 +37,7 @@ from logctl.wire.api import API
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.coordinators.runtime import CoordinatorRuntime
     from logctl.engine.broker.fetch_sessions import FetchSessions
     from logctl.engine.broker.metadata.broker_lifecycle import BrokerLifecycle
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.replication.fetcher import FetchLimits
     from logctl.engine.broker.shares.dead_letters import DeadLetterWriter
     from logctl.engine.broker.shares.state.client import ShareStateClient
+    from logctl.engine.broker.shares.state.coordinator import ShareCoordinator
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
     from logctl.engine.broker.transactions.verifier import TransactionVerifier
     from logctl.engine.controller.image import Image
@@ -111,7 +113,9 @@ class Broker:
         self.producer_ids = ProducerIds(self)
         self.groups = GroupCoordinator(node_id, settings, replicas, waiting, replicas.new_id, self.clock, log_event)
         self.transactions = TransactionCoordinator(self)
-        self.coordinators = self.groups, self.transactions
+        self.share_coordinator: ShareCoordinator | None = None
+        """None until the cluster has `__share_group_state`."""
+        self.coordinators: list[CoordinatorRuntime[Any]] = [self.groups, self.transactions]
         self.outbox: list[tuple[Request[Any], Answer]] = []
         self.controller_tasks = ControllerTasks(metadata, settings, log_event)
         self.client_quotas = ClientQuotas(settings)

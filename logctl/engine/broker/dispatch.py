@@ -86,6 +86,11 @@ SERVED: Final = (
     75,  # DescribeTopicPartitions
     80,  # AddRaftVoter
     81,  # RemoveRaftVoter
+    83,  # InitializeShareGroupState
+    84,  # ReadShareGroupState
+    85,  # WriteShareGroupState
+    86,  # DeleteShareGroupState
+    87,  # ReadShareGroupStateSummary
     94,  # UnregisterController
     20000,  # DescribeCompaction
     20001,  # CompactPartitions

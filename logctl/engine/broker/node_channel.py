@@ -1,7 +1,7 @@
-"""Requests about transactions to other brokers: one at a time for each broker, with all the work that has gathered.
+"""Requests to other brokers: one at a time for each broker, with all the work that has gathered.
 
 A broker handles the requests of a connection one after the other, and each of these waits for replication. So many
-transactions share a request. After a request without a response the timeout is doubled, because a slow broker must
+items share a request. After a request without a response the timeout is doubled, because a slow broker must
 still be able to answer.
 """
 
@@ -22,7 +22,7 @@ FIRST_TIMEOUT_MS: Final = 2_000
 
 
 class ChannelItem(Protocol):
-    """The part of a request that is about one transaction."""
+    """The part of a request that is about one transaction or partition."""
 
     @property
     def key(self) -> Hashable:
@@ -44,7 +44,8 @@ class _Queue(Generic[Item]):
 
 
 class NodeChannel(Watcher, Generic[Item]):
-    """`build` makes the request for some items. `deliver` gets them with the response, or with None."""
+    """`build` makes the request for some items. `deliver` gets them with the response, or with None. Items share a
+    request only if `kind_of` returns the same for them."""
 
     def __init__(
         self,
@@ -52,11 +53,13 @@ class NodeChannel(Watcher, Generic[Item]):
         lane: str,
         build: Callable[[list[Item]], Message],
         deliver: Callable[[list[Item], Any], None],
+        kind_of: Callable[[Item], Hashable] = lambda item: None,
     ) -> None:
         self._broker = broker
         self._lane = lane
         self._build = build
         self._deliver = deliver
+        self._kind_of = kind_of
         self._queues: dict[int, _Queue[Item]] = {}
 
     def add(self, node_id: int, item: Item) -> None:
@@ -70,14 +73,18 @@ class NodeChannel(Watcher, Generic[Item]):
                 self._send(node_id, queue, now_ms)
 
     def _send(self, node_id: int, queue: _Queue[Item], now_ms: int) -> None:
+        waiting, queue.items = [item for item in queue.items if item.is_wanted], []
+        if not waiting:
+            return
         by_key: dict[Hashable, Item] = {}
-        wanted = [item for item in queue.items if item.is_wanted]
-        queue.items = [item for item in wanted if by_key.setdefault(item.key, item) is not item]
-        if by_key:
-            queue.is_in_flight = True
-            items = list(by_key.values())
-            done = partial(self._on_response, queue, items, now_ms)
-            self._broker.send_to_node(node_id, self._lane, self._build(items), done, queue.timeout_ms)
+        kind = self._kind_of(waiting[0])
+        for item in waiting:
+            if self._kind_of(item) != kind or by_key.setdefault(item.key, item) is not item:
+                queue.items.append(item)
+        queue.is_in_flight = True
+        items = list(by_key.values())
+        done = partial(self._on_response, queue, items, now_ms)
+        self._broker.send_to_node(node_id, self._lane, self._build(items), done, queue.timeout_ms)
 
     def _on_response(self, queue: _Queue[Item], items: list[Item], sent_ms: int, response: Any) -> None:
         queue.is_in_flight = False

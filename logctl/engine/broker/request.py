@@ -73,7 +73,18 @@ TIER_READ_LANE: Final = "tier-reads"
 TIER_WRITE_LANE: Final = "tier-writes"
 """The connections for tiered storage: one waits for new metadata, the other has all other requests."""
 CLEANER_LANE: Final = "cleaner"
-BROKER_LANES: Final = (VERIFICATION_LANE, MARKER_LANE, TIER_READ_LANE, TIER_WRITE_LANE, CLEANER_LANE)
+SHARE_STATE_LANES: Final = tuple(f"share-state-{number}" for number in range(4))
+"""Several connections, because a request names only one share group and waits for replication."""
+DEAD_LETTER_LANE: Final = "dead-letters"
+BROKER_LANES: Final = (
+    VERIFICATION_LANE,
+    MARKER_LANE,
+    TIER_READ_LANE,
+    TIER_WRITE_LANE,
+    CLEANER_LANE,
+    *SHARE_STATE_LANES,
+    DEAD_LETTER_LANE,
+)
 """Beside replication, the connections that go to the inter-broker listener."""
 
 HERE: Final = Peer(-1, "here", 0, at_controller=True)

@@ -12,7 +12,8 @@ from logctl.wire.errors import WireError
 MAX_LENGTH: Final = 249
 METADATA_TOPIC: Final = "__cluster_metadata"
 TRANSACTION_TOPIC: Final = "__transaction_state"
-INTERNAL_TOPICS: Final = frozenset({"__consumer_offsets", TRANSACTION_TOPIC, "__share_group_state"})
+SHARE_STATE_TOPIC: Final = "__share_group_state"
+INTERNAL_TOPICS: Final = frozenset({"__consumer_offsets", TRANSACTION_TOPIC, SHARE_STATE_TOPIC})
 _LEGAL: Final = re.compile(r"[a-zA-Z0-9._-]+")
 
 

@@ -72,6 +72,14 @@ _ADDED = {
     "v3_and_below_topics": [{"name": "orders", "partitions": [0]}],
 }
 _MARKER = {"producer_id": 77, "topics": [{"name": "orders", "partition_indexes": [0]}]}
+_SHARE_PARTITION = {**_GROUP, "topics": [{"topic_id": ORDERS_ID, "partitions": [{"partition": 0}]}]}
+_SHARE_STATE_APIS = (
+    "InitializeShareGroupState",
+    "ReadShareGroupState",
+    "WriteShareGroupState",
+    "DeleteShareGroupState",
+    "ReadShareGroupStateSummary",
+)
 _TO_WRITE = {"WRITE TRANSACTIONAL_ID ledger": TRANSACTION}
 _VALUE = [{"name": "retention.ms", "value": "7"}]
 
@@ -218,6 +226,8 @@ CASES: Final = (
     _cluster("CLUSTER_ACTION", "AddPartitionsToTxn", 5, transactions=[{**_LEDGER, "verify_only": True}]),
     *_each(_TO_WRITE | {"READ GROUP billing": GROUP}, "AddOffsetsToTxn", 4, {**_LEDGER, **_GROUP}),
     *_each(_TO_WRITE, "EndTxn", 5, _LEDGER),
+    _cluster("CLUSTER_ACTION", "FindCoordinator", 6, key_type=2, coordinator_keys=[f"billing:{'A' * 22}:0"]),
+    *(_cluster("CLUSTER_ACTION", api, 0, **_SHARE_PARTITION) for api in _SHARE_STATE_APIS),
     _cluster("ALTER", "WriteTxnMarkers", 1, markers=[_MARKER]),
     _cluster("CLUSTER_ACTION", "WriteTxnMarkers", 1, markers=[_MARKER]),
     *_each(

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from enum import IntEnum
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
+
+from logctl.wire.offsets_topic import partition_for
+from logctl.wire.primitives import uuid_from_text, uuid_text
 
 UNSET: Final = -1
 """A start offset, leader epoch or count that is not decided yet, or that a write leaves as it is."""
@@ -18,6 +24,24 @@ class SharePartitionKey(NamedTuple):
     group_id: str
     topic_id: bytes
     partition: int
+
+    def __str__(self) -> str:
+        """The key of FindCoordinator."""
+        return f"{self.group_id}:{uuid_text(self.topic_id)}:{self.partition}"
+
+    @classmethod
+    def parse(cls, text: str) -> SharePartitionKey:
+        """The key that a FindCoordinator request names. Raises ValueError."""
+        group_id, topic_id, partition = text.rstrip(":").rsplit(":", 2)
+        if not group_id.strip() or not re.fullmatch(r"[+-]?\d+", partition) or not -(2**31) <= int(partition) < 2**31:
+            raise ValueError(text)
+        return cls(group_id, uuid_from_text(topic_id), int(partition))
+
+
+@lru_cache(maxsize=65536)
+def state_partition(key: SharePartitionKey, partition_count: int) -> int:
+    """The partition of `__share_group_state` that holds the state."""
+    return partition_for.__wrapped__(str(key), partition_count)
 
 
 class StateWrite(NamedTuple):
@@ -45,3 +69,22 @@ class StateAnswer(NamedTuple):
     leader_epoch: int = 0
     delivery_complete_count: int = UNSET
     ranges: Sequence[StateRange] = ()
+
+
+class StateApi(IntEnum):
+    """The requests of the share coordinator, with their API keys."""
+
+    INITIALIZE = 83
+    READ = 84
+    WRITE = 85
+    DELETE = 86
+    SUMMARIZE = 87
+
+
+class StateRequest(NamedTuple):
+    """A request about one share partition. `arguments` are the state epoch and the start offset for INITIALIZE, the
+    leader epoch for READ, and a `StateWrite` for WRITE."""
+
+    api: StateApi
+    key: SharePartitionKey
+    arguments: tuple[Any, ...] = ()
