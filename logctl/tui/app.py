@@ -119,6 +119,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._more_sources: Sequence[PolledSource] = ()
         self._menu: MenuScreen | None = None
         self._refresh_wanted = False
+        self._layout_key: object = None
         self._mounted = False
         self._typed = TypedKeys(self, self._handle_typed)
 
@@ -263,6 +264,8 @@ class DashboardApp(App[None], inherit_bindings=False):
             items = [item for item in items if not view.internal(item)]
         if self.faults_only:
             items = [item for item in items if view.faulty(item)]
+        layout_key = view.layout_key()
+        columns, self._layout_key = columns or layout_key != self._layout_key, layout_key
         shown = [one for one in view.columns() if self.wide or not one.wide] if columns else None
         table.show(items, shown)
         if columns:

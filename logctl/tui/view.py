@@ -77,6 +77,10 @@ class ResourceView:
     def columns(self) -> Sequence[TableColumn]:
         raise NotImplementedError
 
+    def layout_key(self) -> object:
+        """A value that changes when the data calls for other columns."""
+        return None
+
     def items(self) -> Sequence[Item]:
         """The rows, in their usual order."""
         sources = self.sources()

@@ -14,7 +14,16 @@ from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.groups.lag_alerts import Alerts, FailOn, alerts, worst_first
 from logctl.admin.groups.lag_listing import LAG, SUMMARY, LaggingGroup, items_of
-from logctl.admin.groups.listing import DESCRIBED, LISTED, MEMBERS, ListedGroup, described, listed, member_item
+from logctl.admin.groups.listing import (
+    DESCRIBED,
+    LISTED,
+    MEMBERS,
+    ListedGroup,
+    described,
+    listed,
+    member_item,
+    with_tasks,
+)
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
 from logctl.admin.listings.listing import View
 from logctl.common.durations import parse_duration_s
@@ -143,10 +152,15 @@ def describe(
 ) -> View:
     """Show groups with their coordinator, members and partition assignments.
 
+    A streams group shows its members' tasks, and the topics that keep it from being ready.
     Replaces kafka-consumer-groups --describe with --members and --state.
     """
+    from logctl.admin.groups.streams_status import read_statuses
+
     found = _describe(session, groups, named, state, kind)
-    return DESCRIBED.view([described(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+    statuses = read_statuses(session.cluster, {group.name: group for group in found.groups}, session.deadline)
+    items = [described(group, statuses.get(group.name, ())) for group in found.groups]
+    return DESCRIBED.view(items, found.failures, cluster_id=found.cluster_id)
 
 
 @read(MEMBERS, example="billing -o wide", watch=Repeat())
@@ -169,7 +183,8 @@ def members(
         for group in found.groups
         for member in group.members
     ]
-    return MEMBERS.view(items, found.failures, cluster_id=found.cluster_id)
+    view = MEMBERS.view(items, found.failures, cluster_id=found.cluster_id)
+    return view._replace(columns=with_tasks(view.columns)) if items and all(item["tasks"] for item in items) else view
 
 
 def _describe(
@@ -251,6 +266,9 @@ def lag(
     Records after an open transaction are counted separately. A partition without a committed offset shows '-' and is
     left out of the total. Rates, the time to catch up, and verdicts such as 'stalled' need several samples: use --for
     or --watch. Replaces kafka-consumer-groups --describe.
+
+    For a share group, COMMITTED is the start offset and the lag counts unfinished records. logctl nodes also report how
+    many are waiting, in flight and redelivered, and the record at the front of the window.
 
     With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
     part of the cluster did not respond, and 7 if no broker responded. Brokers omit the groups and topics that the user

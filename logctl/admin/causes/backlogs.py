@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping, Sequence
+from types import MappingProxyType
+from typing import Final, NamedTuple
 
 from logctl.admin.causes.evidence import Backlog
+from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import FEW, GroupLag, PartitionLag, look_into
 from logctl.admin.groups.lag_monitor import LagMonitor
 from logctl.admin.groups.lag_verdict import SEVERITY, LagVerdict
+from logctl.admin.groups.streams_status import is_unready
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -19,6 +23,14 @@ _MARKERS: Final = 2
 _Position = tuple[str, int, int | None]
 
 
+class GroupEvidence(NamedTuple):
+    """The fields of `Evidence` that are about groups."""
+
+    backlogs: Sequence[Backlog] = ()
+    unassigned_groups: Sequence[GroupLag] = ()
+    dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
+
+
 class BacklogReader:
     """Keeps the timestamp and offset of each record at which a group stands, so that the record is fetched once."""
 
@@ -26,17 +38,21 @@ class BacklogReader:
         self._monitor = monitor or LagMonitor(GroupSelection())
         self._records: dict[_Position, tuple[int | None, int]] = {}
 
-    def read(self, cluster: Cluster, deadline: Deadline) -> list[Backlog]:
-        """Share groups are left out: they acknowledge single records, and have no committed offset."""
+    def read(self, cluster: Cluster, deadline: Deadline) -> GroupEvidence:
         groups: list[GroupLag] = self._monitor.look(cluster, deadline, False, commit_times=True).groups
-        lagging = [group for group in groups if group.group.kind != SHARE and group.total]
+        lagging = [group for group in groups if group.total or group.group.kind == SHARE]
         backlogs = [backlog for backlog in map(self._backlog, lagging) if backlog.partitions]
-        return self._with_ages(cluster, backlogs, {group.group.name: group for group in lagging}, deadline)
+        shares = [group.group.name for group in groups if group.group.kind == SHARE]
+        return GroupEvidence(
+            self._with_ages(cluster, backlogs, {group.group.name: group for group in lagging}, deadline),
+            list(filter(_is_unassigned, groups)),
+            dead_letter_topics(cluster, shares, deadline),
+        )
 
     def _backlog(self, group: GroupLag) -> Backlog:
         judged = self._monitor.judge(group)
         pairs = zip(group.partitions, judged.partitions, strict=True)
-        behind = tuple(pair for pair in pairs if pair[0].lag and (pair[1].word != "ok" or pair[1].is_overdue))
+        behind = tuple(pair for pair in pairs if _is_behind(*pair))
         members = group.group.members
         rebalancing = bool(members) and group.group.state.lower() != "stable"
         return Backlog(group.group.name, len(members), behind, bool(judged.verdict.commit_rate), rebalancing)
@@ -65,9 +81,21 @@ class BacklogReader:
         aged = []
         for entry, verdict in backlog.partitions:
             oldest_ms, offset = self._records.get(_position(entry), (None, None))
-            if _position(entry) not in read_all and (offset is not None or (entry.lag or 0) > _MARKERS):
+            has_records = _position(entry) not in read_all and (offset is not None or (entry.lag or 0) > _MARKERS)
+            if has_records or verdict.word == "redelivering":
                 aged.append((entry._replace(oldest_ms=oldest_ms, oldest_offset=offset), verdict))
         return tuple(aged)
+
+
+def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
+    return verdict.word == "redelivering" or (bool(entry.lag) and (verdict.word != "ok" or verdict.is_overdue))
+
+
+def _is_unassigned(lag: GroupLag) -> bool:
+    group = lag.group
+    if group.kind == SHARE:
+        return bool(group.members) and not any(member.assignment for member in group.members)
+    return is_unready(group)
 
 
 def _position(entry: PartitionLag) -> _Position:

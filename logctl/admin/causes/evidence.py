@@ -14,7 +14,8 @@ from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:
     from logctl.admin.causes.growth import Growth
-    from logctl.admin.groups.lag import PartitionLag
+    from logctl.admin.groups.dead_letters import DeadLetterTopic
+    from logctl.admin.groups.lag import GroupLag, PartitionLag
     from logctl.admin.groups.lag_verdict import LagVerdict
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
@@ -92,7 +93,8 @@ class Evidence(NamedTuple):
     """`complete`: all health checks ran, so causes without a check are wanted too. `growth`: by broker and log
     directory. `local`: the cluster's nodes on this machine, and `faults`: why they are down; `machines`: the node ids
     in the context's inventory. `emptied`: the nodes on this machine that have lost their log directory.
-    `has_groups`: the lag of the groups could be read."""
+    `has_groups`: the lag of the groups could be read. `unassigned_groups`: share and streams groups whose members get
+    no work. `dead_letter_topics`: by share group."""
 
     view: ClusterView
     findings: Sequence[HealthFinding]
@@ -111,6 +113,8 @@ class Evidence(NamedTuple):
     emptied: Mapping[int, LocalNode] = MappingProxyType({})
     has_groups: bool = True
     emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
+    unassigned_groups: Sequence[GroupLag] = ()
+    dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
 
 
 class Unexplained:

@@ -1,4 +1,7 @@
-"""Groups that are stalled, have stopped, fall behind, have left a topic, or lose unread records to retention."""
+"""Groups that are stalled, have stopped, fall behind, have left a topic, or lose unread records to retention.
+
+A share group is never offered a reset: that would deliver the finished records behind the new offset again.
+"""
 
 from __future__ import annotations
 
@@ -7,10 +10,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.emergency_limits import restoring_remedies
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
+from logctl.admin.causes.group_setup import setup_causes
 from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.settings import duration_setting, size_setting
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
-from logctl.admin.groups.lag_words import MORE_CONSUMERS
+from logctl.admin.groups.lag_words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
@@ -27,6 +31,10 @@ _SHOWN_GROUPS: Final = 5
 _SHOWN_PARTITIONS: Final = 5
 _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
+    "group-window-full": "have a full window",
+    "group-not-ready": "are not ready",
+    "group-dead-letters": "cannot write dead letters",
+    "group-redelivering": "get many records again",
     "group-stopped": "have no members",
     "group-losing-records": "lose unread records",
     "group-falling-behind": "fall behind",
@@ -37,13 +45,15 @@ _PLURAL_TITLES: Final = {
 def group_causes(evidence: Evidence) -> Iterator[Cause]:
     """The worst groups of each kind; the other groups of that kind are merged into one cause."""
     by_kind: dict[str, list[Cause]] = {}
+    for found in setup_causes(evidence):
+        by_kind.setdefault(found["kind"], []).append(found)
     for whole in evidence.backlogs:
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
-        standing = _stalled(evidence, backlog) or (None if losing else _stopped(evidence, backlog))
-        for found in filter(
-            None, (standing, losing, None if standing or losing else _slow(backlog), _unsubscribed(whole))
-        ):
+        standing = _full_window(evidence, backlog) or _stalled(evidence, backlog)
+        standing = standing or (None if losing else _stopped(evidence, backlog))
+        slow = None if standing or losing else _slow(backlog)
+        for found in filter(None, (standing, losing, slow, _redelivering(backlog), _unsubscribed(whole))):
             for amend in hooks(lambda plugin: plugin.amend_group_cause):
                 amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
@@ -72,7 +82,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
 
 def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     """Before the samples suffice for a verdict, an overdue commit or an old unread record raises a suspicion."""
-    readable = [judged for judged in backlog.partitions if not _lost_records(judged[0])]
+    readable = [judged for judged in backlog.partitions if not judged[0].lost]
     certain = [judged for judged in readable if _is_stuck(backlog, judged[1]) and not _is_new(evidence, judged[0])]
     stuck = certain or [judged for judged in readable if _is_suspect(evidence, *judged)]
     if not stuck:
@@ -82,7 +92,7 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     hint = "check the consumer's log for an error at the committed offset"
     if not certain:
         hint = "the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict"
-    if backlog.members:
+    if backlog.members and not entry.is_shared:
         hint += (
             "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
             "--remove-members`; the removed members then rejoin, which rewinds those that have read past their commit"
@@ -97,6 +107,31 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         effects=_partition_effects(stuck),
         remedies=_record_remedies(backlog, entry),
         since_ms=evidence.now_ms - round(verdict.still_s * 1000) if verdict.commit_interval_s else None,
+    )
+
+
+def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    held = [judged for judged in backlog.partitions if judged[1].word == "window-full"]
+    if not held:
+        return None
+    entry, verdict = _oldest(held)
+    remedies = _record_remedies(backlog, entry)
+    if entry.holder is not None:
+        members = [entry.holder.member_id]
+        remedies.append(
+            change_remedy("remove the holder", "group remove-members", group=backlog.group, members=members)
+        )
+    return cause(
+        "group-window-full",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} has a full window",
+        f"in {_name(entry)}, {verdict.reason}",
+        hint="the member must accept or reject the record; otherwise the record is delivered again when its lock "
+        "expires, up to share.delivery.count.limit. A higher share.partition.max.record.locks lets more records pass",
+        effects=_partition_effects(held),
+        remedies=remedies,
+        since_ms=evidence.now_ms - round(verdict.still_s * 1000) if verdict.still_s else None,
     )
 
 
@@ -167,8 +202,8 @@ def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
 
 
 def _partition_text(entry: PartitionLag) -> str:
-    if _lost_records(entry):
-        return f"{counted(_lost_records(entry), 'record')} deleted before being read by the group"
+    if entry.lost:
+        return f"{counted(entry.lost, 'record')} deleted before being read by the group"
     return f"{counted(entry.lag or 0, 'record')} unread from offset {entry.committed:,}"
 
 
@@ -177,7 +212,7 @@ def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
     words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
     words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
     show = read_remedy("show the next unread record", words, {"topic": topic, "partition": number, "offset": offset})
-    if entry.oldest_offset is None:
+    if entry.oldest_offset is None or entry.is_shared:
         return [show]
     return [show, _reset("skip the group's next record", backlog, [f"{topic}:{number}"], to_offset=offset + 1)]
 
@@ -206,8 +241,24 @@ def _slow(backlog: Backlog) -> Cause | None:
         f"group {backlog.group}",
         f"Group {backlog.group} is falling behind",
         f"{counted(unread, 'record')} unread (+{rate_count_text(growth)})",
-        hint=MORE_CONSUMERS,
+        hint=MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS,
         effects=_partition_effects(slow),
+    )
+
+
+def _redelivering(backlog: Backlog) -> Cause | None:
+    repeating = [judged for judged in backlog.partitions if judged[1].word == "redelivering"]
+    if not repeating:
+        return None
+    effects = [f"{_name(entry)}: {verdict.reason}" for entry, verdict in repeating[:_SHOWN_PARTITIONS]]
+    return cause(
+        "group-redelivering",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} gets many records again",
+        effects[0],
+        hint=FEWER_REDELIVERIES,
+        effects=effects[1:],
     )
 
 
@@ -231,19 +282,22 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
 # -- retention ---------------------------------------------------------------------------------------------------------
 
 
-def _lost_records(entry: PartitionLag) -> int:
-    return 0 if entry.committed is None or entry.start is None else max(0, entry.start - entry.committed)
-
-
 def _lost(backlog: Backlog) -> Cause | None:
-    behind = [judged for judged in backlog.partitions if _lost_records(judged[0])]
+    behind = [judged for judged in backlog.partitions if judged[0].lost]
     if not behind:
         return None
     numbers: dict[str, list[str]] = {}
     for entry, _ in behind:
         numbers.setdefault(entry.topic, []).append(str(entry.partition))
     topics = [f"{topic}:{','.join(partitions)}" for topic, partitions in numbers.items()]
-    lost = sum(_lost_records(entry) for entry, _ in behind)
+    lost = sum(entry.lost for entry, _ in behind)
+    hint = (
+        "after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "
+        "'latest' also skips the unread records that still exist"
+    )
+    remedies = [_reset("move the consumer group to the earliest offset", backlog, topics, to_earliest=True)]
+    if behind[0][0].is_shared:
+        hint, remedies = "extend the retention; the share group resumes at the first offset by itself", []
     return cause(
         "group-losing-records",
         "critical" if backlog.members else "warning",
@@ -251,10 +305,9 @@ def _lost(backlog: Backlog) -> Cause | None:
         f"Group {backlog.group} has lost unread records",
         f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
         f"deleted before being read by group {backlog.group}",
-        hint="after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "
-        "'latest' also skips the unread records that still exist",
+        hint=hint,
         effects=_partition_effects(behind),
-        remedies=[_reset("move the consumer group to the earliest offset", backlog, topics, to_earliest=True)],
+        remedies=remedies,
     )
 
 

@@ -34,6 +34,8 @@ _TITLES: Final[dict[str, tuple[str, ...]]] = {
     "broker-down": ("{Subject} is back", "{Subject} was down"),
     "disk-filling": ("Disk of {subject} is recovering", "Disk of {subject} was filling"),
     "group-stalled": ("{Subject} is recovering", "{Subject} was stalled"),
+    "group-window-full": ("{Subject} is recovering", "{Subject} had a full window"),
+    "group-not-ready": ("{Subject} is recovering", "{Subject} was not ready"),
     "group-stopped": ("{Subject} is recovering", "{Subject} had no members"),
     **{
         kind: check.incident_titles

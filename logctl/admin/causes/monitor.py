@@ -7,11 +7,11 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.causes.backlogs import BacklogReader
+from logctl.admin.causes.backlogs import BacklogReader, GroupEvidence
 from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.emergency_limits import EmergencyLimitReader
-from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
+from logctl.admin.causes.evidence import Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.causes.model import Cause
 from logctl.admin.causes.producer_quota import QuotaReader
@@ -53,7 +53,7 @@ class CauseMonitor:
         self._quotas = QuotaReader()
         self._emergency_limits = EmergencyLimitReader()
         self._reuse = Reuse()
-        self._backlogs: Sequence[Backlog] = ()
+        self._groups = GroupEvidence()
         self._retention: Mapping[str, RetentionRules] = {}
         self._tiered_sizes: Mapping[tuple[str, int], int] = {}
         self._limits_seen_ms: dict[tuple[str, int], int] = {}
@@ -75,7 +75,7 @@ class CauseMonitor:
         if self._complete and not self._reuse.is_fresh("lag", view.taken_s):
             self._read_groups(cluster, view, _share_of(session.deadline))
         now_ms = int(self._clock() * 1000)
-        evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, self._backlogs)
+        evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
         with suppress(LogctlError):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
@@ -93,15 +93,16 @@ class CauseMonitor:
 
     def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
-        self._backlogs, self._retention, self._tiered_sizes, self._has_groups = (), {}, {}, False
+        self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupEvidence(), {}, {}, False
         if down_brokers(view) & view.brokers.keys():
             return
         with suppress(LogctlError), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
-            backlogs = self._reader.read(cluster, deadline)
+            groups = self._reader.read(cluster, deadline)
+            backlogs = groups.backlogs
             for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
                 backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)
-            self._backlogs, self._has_groups = backlogs, True
-            topics = {entry.topic for backlog in self._backlogs for entry, _ in backlog.partitions}
+            self._groups, self._has_groups = groups._replace(backlogs=backlogs), True
+            topics = {entry.topic for backlog in backlogs for entry, _ in backlog.partitions}
             self._retention = read_retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
 

@@ -35,14 +35,14 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     if not topics:
         return
     positions = GroupPositions(session)
-    topics.sort(key=lambda topic: not positions.of_topic(topic))
+    topics.sort(key=lambda topic: not positions.members_by_group(topic))
     shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
     sizes, spans = _sizes(session, shown), _held(session, shown)
     commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
     for topic in shown:
         yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions, commits_ms)
     if rest:
-        read = [topic for topic in rest if positions.of_topic(topic)]
+        read = [topic for topic in rest if positions.members_by_group(topic)]
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
         yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
 
@@ -84,10 +84,7 @@ def _deleted_topic(
 ) -> Consequence:
     records = None if spans is None else sum(end - first for first, end in spans.values())
     unread = positions.unread(spans or {}).by_group
-    members = {
-        group: len({entry.member.member_id for entry in partitions if entry.member})
-        for group, partitions in positions.of_topic(topic).items()
-    }
+    members = positions.members_by_group(topic)
     readers = [
         f"{group} ({counted(running, 'member') if running else memberless_text(commits_ms.get((group, topic)))}"
         + (f", {unread[group]:,} unread)" if group in unread else ")")

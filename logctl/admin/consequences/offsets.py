@@ -11,10 +11,11 @@ from logctl.admin.changes.snapshot import State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import GroupLag, lag_of_groups
+from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 
@@ -75,7 +76,7 @@ def of_new_offsets(
         if moved := {at: offset for at, offset in new.items() if offset is not None and at in logs}:
             yield _moved(session, group, old, moved, logs, is_whole=doubtful.isdisjoint(old))
         if lost := {at: old[at] for at, offset in new.items() if offset is None and at in old and at in logs}:
-            yield _lost(group, lost, logs)
+            yield _lost(group, lost, logs, observed.states.get(group))
     if rest:
         yield note("more-groups-changed", f"the plan also changes {counted(len(rest), 'more group')}", groups=rest)
 
@@ -129,13 +130,14 @@ def _moved(
     )  # fmt: skip
 
 
-def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs) -> Consequence:
+def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs, state: State) -> Consequence:
+    setting = "share.auto.offset.reset" if state and state["type"] == SHARE else "auto.offset.reset"
     unread = sum(logs[at].unread(offset) for at, offset in offsets.items())
     read = sum(logs[at].read(offset) for at, offset in offsets.items())
     topics = sorted({topic for topic, _ in offsets})
     message = f"group {group} loses its position in {listed(topics)}"
-    outcomes = [f"skips {counted(unread, 'unread record')} with auto.offset.reset=latest"] if unread else []
-    outcomes += [f"reads {counted(read, 'record')} again with auto.offset.reset=earliest"] if read else []
+    outcomes = [f"skips {counted(unread, 'unread record')} with {setting}=latest"] if unread else []
+    outcomes += [f"reads {counted(read, 'record')} again with {setting}=earliest"] if read else []
     if outcomes:
         message += f": a consumer that returns {', or '.join(outcomes)}"
     return note("offsets-lost", message, group=group, topics=topics, partitions=len(offsets), unread=unread, read=read)
@@ -167,11 +169,16 @@ def of_removed_members(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield from (_removed(lag, removed[lag.group.name]) for lag in lags.groups if lag.group.name in removed)
 
 
+def _uncommitted(entry: PartitionLag) -> int:
+    """Return how many records members may have received without committing or acknowledging them."""
+    return entry.window.acquired if entry.window else entry.lag or 0
+
+
 def _removed(lag: GroupLag, member_ids: Iterable[str]) -> Consequence:
     present = {member.member_id for member in lag.group.members}
     leaving = present.intersection(member_ids)
-    owned = [entry for entry in lag.partitions if entry.member and entry.member.member_id in leaving]
-    remaining, at_most = len(present) - len(leaving), sum(entry.lag or 0 for entry in owned)
+    owned = [entry for entry in lag.partitions if any(member.member_id in leaving for member in entry.members)]
+    remaining, at_most = len(present) - len(leaving), sum(map(_uncommitted, owned))
     message = f"group {lag.group.name} loses {len(leaving):,} of {counted(len(present), 'member')}"
     if owned:
         fate = f"reassigned to {counted(remaining, 'member')}" if remaining else "left without a reader"

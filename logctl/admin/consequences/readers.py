@@ -8,7 +8,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import PartitionLag, lag_of_groups
+from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.streams_status import topology_topics
 from logctl.admin.wording import counted, listed
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import AccessDenied, LogctlError
@@ -41,7 +42,18 @@ class GroupPositions:
 
     def of_topic(self, topic: str) -> Mapping[str, list[PartitionLag]]:
         """Return the partitions of the topic that each group has committed or is assigned."""
-        return self._read[0].get(topic, {})
+        return self._partitions.get(topic, {})
+
+    def members_by_group(self, topic: str) -> dict[str, int]:
+        """Return the groups that use the topic, with the number of their members that do. A streams group with members
+        uses all topics of its topology, also changelogs, and while it has no tasks."""
+        assigned = {
+            group: len({member.member_id for entry in partitions for member in entry.members})
+            for group, partitions in self.of_topic(topic).items()
+        }
+        return self._topologies.get(topic, {}) | {
+            group: count or self._topologies.get(topic, {}).get(group, 0) for group, count in assigned.items()
+        }
 
     @property
     def doubt(self) -> str:
@@ -55,20 +67,35 @@ class GroupPositions:
             for group, partitions in self.of_topic(topic).items():
                 for entry in partitions:
                     first, end = spans.get((topic, entry.partition), (0, 0))
-                    counts[group] = counts.get(group, 0) + max(0, end - max(first, entry.committed or 0))
+                    unread = max(0, end - max(first, entry.committed or 0))
+                    counts[group] = counts.get(group, 0) + min(
+                        unread, unread if entry.reported is None else entry.reported
+                    )
         return Unread({group: count for group, count in sorted(counts.items()) if count}, self.doubt)
 
     @cached_property
-    def _read(self) -> tuple[dict[str, dict[str, list[PartitionLag]]], str]:
+    def _read(self) -> tuple[list[GroupLag], str]:
         try:
             lags = lag_of_groups(self._session.cluster, GroupSelection(), self._session.deadline, times=False)
         except LogctlError as error:
-            return {}, reason_of([error])
+            return [], reason_of([error])
+        return lags.groups, reason_of(list(lags.failures.values())) if lags.failures else ""
+
+    @cached_property
+    def _partitions(self) -> dict[str, dict[str, list[PartitionLag]]]:
         by_topic: dict[str, dict[str, list[PartitionLag]]] = {}
-        for lag in lags.groups:
+        for lag in self._read[0]:
             for entry in lag.partitions:
                 by_topic.setdefault(entry.topic, {}).setdefault(lag.group.name, []).append(entry)
-        return by_topic, reason_of(list(lags.failures.values())) if lags.failures else ""
+        return by_topic
+
+    @cached_property
+    def _topologies(self) -> dict[str, dict[str, int]]:
+        by_topic: dict[str, dict[str, int]] = {}
+        for group in (lag.group for lag in self._read[0]):
+            for topic in topology_topics(group):
+                by_topic.setdefault(topic, {})[group.name] = len(group.members)
+        return by_topic
 
 
 def reason_of(failures: list[LogctlError]) -> str:

@@ -14,7 +14,7 @@ the end may be nothing but control batches. `times` says when to look. Where the
 answers the second question alone, for any number of partitions.
 
 Share groups have no commits. They begin at a start offset, and newer clusters report their lag themselves, because
-records behind the start may be finished already.
+records behind the start may be finished already. The leaders of logctl also report each partition's window.
 """
 
 from __future__ import annotations
@@ -25,10 +25,12 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
+from logctl.admin.groups.streams_status import StreamsStatus, read_statuses, repartition_topics
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
 from logctl.client.admin.partition_offsets import Edges, edges
+from logctl.client.admin.share_windows import ReportedWindow, share_windows
 from logctl.client.capabilities import lacking
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
@@ -56,7 +58,8 @@ class PartitionLag(NamedTuple):
     begins); `start`, `end`, `log_end`: the first offset there is, the last stable one, and the log's end; None when it
     is unknown. `member` reads it now, if any does. `oldest_ms`, `oldest_offset`: of the oldest unread record, where
     it was looked for; `read_all`: that look found nothing left to read. `reported`: the cluster's own count.
-    `waits_for`: the open transaction that the last stable offset waits for."""
+    `waits_for`: the open transaction that the last stable offset waits for. Of a share group, `sharers`: all members
+    that are assigned the partition (None in other groups); `window`: where the leader reports it."""
 
     topic: str
     partition: int
@@ -72,6 +75,41 @@ class PartitionLag(NamedTuple):
     read_all: bool = False
     waits_for: OpenTransaction | None = None
     oldest_offset: int | None = None
+    sharers: tuple[Member, ...] | None = None
+    window: ReportedWindow | None = None
+
+    @property
+    def is_shared(self) -> bool:
+        return self.sharers is not None
+
+    @property
+    def members(self) -> tuple[Member, ...]:
+        """The members that are assigned the partition."""
+        return self.sharers or ((self.member,) if self.member else ())
+
+    @property
+    def holder(self) -> Member | None:
+        """The member that holds the record at the front of the window."""
+        member_id = self.window and self.window.front_member_id
+        return next((member for member in self.members if member.member_id == member_id), None)
+
+    @property
+    def waiting(self) -> int | None:
+        """The unfinished records that no member holds; None without a window."""
+        if self.window is None or self.lag is None:
+            return None
+        return max(0, self.lag - self.window.acquired - self.window.archiving)
+
+    @property
+    def lost(self) -> int:
+        """The records that were deleted before the group had read them. A share group may have finished records behind
+        its start offset, so only the lag that the log cannot hold counts."""
+        if self.committed is None or self.start is None:
+            return 0
+        deleted = self.start - self.committed
+        if self.reported is not None and self.log_end is not None:
+            deleted = min(deleted, self.reported - (self.log_end - self.start))
+        return max(0, deleted)
 
     @property
     def held_back(self) -> int:
@@ -92,16 +130,24 @@ class PartitionLag(NamedTuple):
 
 
 class GroupLag(NamedTuple):
-    """A group and every partition that it reads or has committed."""
+    """A group and every partition that it reads or has committed. `statuses`: of a streams group."""
 
     group: Group
     partitions: tuple[PartitionLag, ...]
+    statuses: tuple[StreamsStatus, ...] = ()
 
     @property
     def total(self) -> int | None:
         """The sum of what is known; None when nothing is."""
         known = [lag for lag in (entry.lag for entry in self.partitions) if lag is not None]
         return sum(known) if known else None
+
+    @property
+    def repartition_lag(self) -> int | None:
+        """The lag in the repartition topics of a described streams group."""
+        if not (topics := repartition_topics(self.group)):
+            return None
+        return self._replace(partitions=tuple(entry for entry in self.partitions if entry.topic in topics)).total
 
     @property
     def held_back(self) -> int:
@@ -136,9 +182,16 @@ def lag_of_groups(
         positions, readers = _of_topics(positions, readers, set(topics))
     wanted = _wanted(positions, readers)
     learnt.topics(wanted)
+    statuses = read_statuses(cluster, groups, deadline)
+    windows = share_windows(cluster, [name for name in positions if groups[name].kind == SHARE], deadline)
     ends = edges(cluster, wanted, deadline)
     failures.update(ends.failures)
-    lags = [_lag(groups[name], positions.pop(name), readers[name], ends, cluster) for name in sorted(positions)]
+    lags = [
+        share_lag(groups[name], positions.pop(name), windows.get(name, {}), ends)
+        if groups[name].kind == SHARE
+        else _lag(groups[name], positions.pop(name), readers[name], ends, cluster, statuses.get(name, ()))
+        for name in sorted(positions)
+    ]
     looked_into = look_into(cluster, lags, times, failures, deadline)
     lags = _without_markers(cluster, lags, markers, deadline) if markers and looked_into is lags else looked_into
     if times is not False:
@@ -288,16 +341,20 @@ def _committed(entries: list[Any]) -> list[Any]:
 
 
 def _lag(
-    group: Group, topics: Entries, readers: Mapping[TopicPartition, Member], ends: Edges, cluster: Cluster
+    group: Group,
+    topics: Entries,
+    readers: Mapping[TopicPartition, Member],
+    ends: Edges,
+    cluster: Cluster,
+    statuses: tuple[StreamsStatus, ...],
 ) -> GroupLag:
     rows: list[PartitionLag] = []
-    share = group.kind == SHARE
     without = by_topic(place for place in readers if place in cluster.leaders)
     for topic in sorted({*topics, *without}):
         edge = _Edge(ends, topic)
         entries = topics.get(topic, ())
         member = {number: held for (name, number), held in readers.items() if name == topic} if readers else {}
-        of_topic = [(_share_row if share else _row)(topic, entry, edge, member) for entry in entries]
+        of_topic = [_row(topic, entry, edge, member) for entry in entries]
         if topic in without:
             committed = {entry.partition_index for entry in entries}
             of_topic += [
@@ -307,7 +364,7 @@ def _lag(
             ]
         of_topic.sort(key=_number)
         rows += of_topic
-    return GroupLag(group, tuple(rows))
+    return GroupLag(group, tuple(rows), statuses)
 
 
 class _Edge:
@@ -337,11 +394,36 @@ def _row(topic: str, entry: Any, edge: _Edge, member: Mapping[int, Member]) -> P
     )
 
 
-def _share_row(topic: str, entry: Any, edge: _Edge, member: Mapping[int, Member]) -> PartitionLag:
-    number = entry.partition_index
+def share_lag(group: Group, topics: Entries, windows: Mapping[TopicPartition, ReportedWindow], ends: Edges) -> GroupLag:
+    """Return the lag of a share group in the partitions of `topics`. A partition is assigned only after it has state,
+    so the coordinator lists all that are read."""
+    sharers: dict[TopicPartition, list[Member]] = {}
+    for member in group.members:
+        for topic, numbers in (member.assignment or {}).items():
+            for number in numbers:
+                sharers.setdefault((topic, number), []).append(member)
+    rows = []
+    for topic, entries in sorted(topics.items()):
+        edge = _Edge(ends, topic)
+        for entry in entries:
+            at = topic, entry.partition_index
+            rows.append(_share_row(topic, entry, edge, tuple(sharers.get(at, ())), windows.get(at)))
+    return GroupLag(group, tuple(sorted(rows, key=lambda row: (row.topic, row.partition))))
+
+
+def _share_row(
+    topic: str, entry: Any, edge: _Edge, sharers: tuple[Member, ...], window: ReportedWindow | None
+) -> PartitionLag:
+    """The leader's window goes before the stored state, which changes only with an acknowledgement. But only the
+    stored state shows that unfinished records were deleted."""
+    start, end, log_end = edge.of(entry.partition_index)
     begins = entry.start_offset if entry.start_offset >= 0 else None
     lag = entry.lag if entry.lag >= 0 else None
-    return PartitionLag(topic, number, begins, entry.leader_epoch, "", *edge.of(number), member.get(number), lag)
+    member = sharers[-1] if sharers else None
+    row = PartitionLag(topic, entry.partition_index, begins, entry.leader_epoch, "", start, end, log_end, member, lag)
+    if window is not None and log_end is not None and not row.lost:
+        row = row._replace(committed=window.start, reported=window.unfinished + max(0, log_end - window.end))
+    return row._replace(sharers=sharers, window=window)
 
 
 def _number(entry: PartitionLag) -> int:

@@ -22,12 +22,15 @@ class FailOn(StrEnum):
     UNSUBSCRIBED = "unsubscribed"
     BEHIND = "behind"
     FALLING_BEHIND = "falling-behind"
+    REDELIVERING = "redelivering"
     BLOCKED = "blocked"
     OUT_OF_RANGE = "out-of-range"
     EXPIRED = "expired"
     REWINDING = "rewinding"
     STALLED = "stalled"
+    WINDOW_FULL = "window-full"
     STOPPED = "stopped"
+    NOT_READY = "not-ready"
 
 
 class Alerts(NamedTuple):
@@ -44,7 +47,7 @@ class Alerts(NamedTuple):
     @property
     def needs_samples(self) -> bool:
         """Whether --fail-on covers a verdict that a single sample cannot give."""
-        return self.fail_on not in (None, FailOn.ANY, FailOn.STOPPED)
+        return self.fail_on not in (None, FailOn.ANY, FailOn.STOPPED, FailOn.NOT_READY)
 
     def holds(self, group: Mapping[str, Any]) -> bool:
         """Whether the group is within the limits. A group with an unknown value is not. Blocked records count as

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.groups.lag_words import Level, Word, level_of, remedy_of, word_of
+from logctl.admin.groups.listing import GroupStatus, status_items
+from logctl.admin.groups.share_listing import (
+    FIGURE_COLUMNS,
+    WINDOW_COLUMNS,
+    ShareFigures,
+    SharePartitionFigures,
+    figure_texts,
+    group_figures,
+    partition_figures,
+)
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, frequency, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
@@ -14,7 +24,7 @@ from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.groups.groups import FoundGroups
-    from logctl.admin.groups.lag import PartitionLag
+    from logctl.admin.groups.lag import GroupLag, PartitionLag
     from logctl.admin.groups.lag_monitor import LagMonitor
     from logctl.admin.groups.lag_verdict import LagVerdict
     from logctl.admin.groups.lag_window import JudgedGroup
@@ -53,6 +63,7 @@ class LaggingPartition(TypedDict):
     member: Annotated[str | None, "the group member that the partition is assigned to"]
     client_id: str | None
     host: str | None
+    share: Annotated[SharePartitionFigures | None, "the state of a share group's records; null for other groups"]
 
 
 class LaggingGroup(TypedDict):
@@ -83,6 +94,9 @@ class LaggingGroup(TypedDict):
     member_count: int
     partition_count: int
     unknown_count: Annotated[int, "number of partitions whose committed offset or end offset is unknown"]
+    share: Annotated[ShareFigures | None, "the state of a share group's records; null for other groups"]
+    repartition_lag: Annotated[int | None, "the part of a running streams group's lag that is in repartition topics"]
+    statuses: Annotated[list[GroupStatus], "the faults of a streams group's topics and topology"]
     partitions: Annotated[list[LaggingPartition], "the lag of each partition; empty with --summary"]
 
 
@@ -133,10 +147,20 @@ LAG = Listing(
             plain("TOTAL-LAG", "total_lag"),
             plain("MEMBERS", "member_count"),
         ),
+        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS),
+        plain_columns=lambda group: _OF_WINDOWS if any(map(figure_texts, group["partitions"])) else None,
     ),
     OfCluster,
 )
 
+_OF_WINDOWS: Final[Sequence[Column]] = (
+    *(column for column in LAG.columns if column.title in ("TOPIC", "PARTITION", "COMMITTED", "LAG")),
+    *FIGURE_COLUMNS,
+    duration("TIME-LAG", "time_lag_ms", spare=USEFUL),
+    _VERDICT,
+    *WINDOW_COLUMNS,
+)
+"""Of a share group whose leaders report their windows."""
 
 SUMMARY: Final = (
     plain("GROUP", "name"),
@@ -157,6 +181,7 @@ SUMMARY: Final = (
     plain("REMEDY", "remedy", wide=True, prose=True),
     count("BLOCKED", "blocked_records", wide=True),
     duration("BLOCKED-FOR", "blocked_ms", wide=True),
+    *FIGURE_COLUMNS,
 )
 """Of --summary: a row for each group."""
 
@@ -173,10 +198,9 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
     found, verdict = judged.found, judged.verdict
     rows = list(zip(found.partitions, judged.partitions, strict=True))
     ages = [age for entry, _ in rows if (age := _time_lag_ms(entry, now_ms)) is not None]
-    name = found.group.name
     worst = next((entry for entry, row_verdict in rows if row_verdict.word == verdict.word), None)
     return {
-        "name": name,
+        "name": found.group.name,
         "type": found.group.kind,
         "state": found.group.state,
         "total_lag": found.total,
@@ -186,14 +210,25 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
         "reason": verdict.reason,
-        "remedy": None if worst is None else remedy_of(verdict.word, name, worst.topic, worst.partition),
+        "remedy": _remedy(found, worst, verdict),
         "blocked_records": sum(entry.held_back for entry, row_verdict in rows if row_verdict.word == "blocked"),
         "blocked_ms": None if verdict.blocked_s is None else round(verdict.blocked_s * 1000),
         "member_count": len(found.group.members),
         "partition_count": len(rows),
         "unknown_count": sum(entry.lag is None for entry, _ in rows),
-        "partitions": [] if summary else [_row(name, entry, row_verdict, now_ms) for entry, row_verdict in rows],
+        "share": group_figures(found.partitions) if found.group.kind == "share" else None,
+        "repartition_lag": found.repartition_lag,
+        "statuses": status_items(found.statuses),
+        "partitions": [] if summary else [_row(found, entry, row_verdict, now_ms) for entry, row_verdict in rows],
     }
+
+
+def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) -> str | None:
+    if verdict.word == "not-ready":
+        return group.statuses[0].remedy if group.statuses else "look for the status in the application's log"
+    if entry is None:
+        return None
+    return remedy_of(verdict.word, group.group.name, entry.topic, entry.partition, entry.is_shared)
 
 
 def _all_ages(partitions: tuple[PartitionLag, ...]) -> bool:
@@ -201,7 +236,7 @@ def _all_ages(partitions: tuple[PartitionLag, ...]) -> bool:
     return all(not entry.lag or entry.oldest_ms is not None for entry in partitions)
 
 
-def _row(group: str, entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartition:
+def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartition:
     member = entry.member
     committed = entry.committed is not None
     return {
@@ -221,10 +256,11 @@ def _row(group: str, entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> L
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
         "reason": verdict.reason,
-        "remedy": remedy_of(verdict.word, group, entry.topic, entry.partition),
+        "remedy": _remedy(group, entry, verdict),
         "member": member.member_id if member else None,
         "client_id": member.client_id if member else None,
         "host": member.host if member else None,
+        "share": partition_figures(entry) if entry.is_shared else None,
     }
 
 
@@ -263,6 +299,8 @@ def _headline(item: Mapping[str, Any]) -> str:
         f"state {item['state']}",
         f"partitions {item['partition_count']}",
         f"total lag {count_text(item['total_lag'])}",
+        *(f"{label} {text}" for label, text in figure_texts(item).items()),
+        *([f"{item['repartition_lag']:,} of it in repartition topics"] if item.get("repartition_lag") else []),
         *(
             [f"lag {count_text(item['total_uncommitted_lag'])} including open transactions"]
             if item["total_uncommitted_lag"] != item["total_lag"]

@@ -10,6 +10,7 @@ from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag import GroupLag, lag_of_groups
 from logctl.admin.groups.lag_window import JudgedGroup, Window
 from logctl.admin.groups.markers import MarkerFilter
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 
@@ -49,7 +50,7 @@ class LagMonitor:
         return found
 
     def _learn_intervals(self, cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> None:
-        if behind := [lag.group.name for lag in lags if lag.group.members and lag.total]:
+        if behind := [lag.group.name for lag in lags if lag.group.members and lag.total and lag.group.kind != SHARE]:
             from logctl.admin.groups.commit_times import CommitTimes
 
             self._commit_times = self._commit_times or CommitTimes(self._clock)

@@ -52,8 +52,9 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 
 SEVERITY: Final[dict[str | None, int]] = {
-    "ok": 0, None: 1, "warning": 2, "unsubscribed": 2, "behind": 3, "falling-behind": 4, "blocked": 5,
-    "out-of-range": 6, "expired": 7, "rewinding": 8, "stalled": 9, "stopped": 10,
+    "ok": 0, None: 1, "warning": 2, "unsubscribed": 2, "behind": 3, "falling-behind": 4, "redelivering": 5,
+    "blocked": 6, "out-of-range": 7, "expired": 8, "rewinding": 9, "stalled": 10, "window-full": 11, "stopped": 12,
+    "not-ready": 13,
 }  # fmt: skip
 """Of words and levels, from the best to the worst; no verdict is worse than a good one."""
 

@@ -24,7 +24,9 @@ from logctl.admin.groups.lag_verdict import (
     judge_once,
     patience_for,
 )
-from logctl.client.admin.group_kinds import Group, classic_subscriptions, topics_read
+from logctl.admin.groups.share_verdict import ShareHistory
+from logctl.admin.groups.streams_status import is_unready
+from logctl.client.admin.group_kinds import SHARE, Group, classic_subscriptions, topics_read
 from logctl.client.positions import TopicPartition
 
 LOOKS: Final = 24
@@ -60,16 +62,18 @@ class Window:
         self._patience_s = patience_s
         self._looks = looks
         self._groups: dict[str, deque[_Kept]] = {}
+        self._shares = ShareHistory(patience_s)
         self._sampled_intervals_s: dict[str, float] = {}
         self.commit_intervals_s: dict[str, float] = {}
         """By group, from the times of commits. These go before the intervals that the looks have shown."""
 
-    def add(self, at_s: float, lags: Iterable[GroupLag]) -> None:
+    def add(self, at_s: float, lags: Sequence[GroupLag]) -> None:
         """Keep a look, made at `at_s` (seconds of any steady clock). The history of groups that are not in it is
         dropped: one that appears again is a new group. So is a group that gets its first member. A group that
         loses its last member keeps the looks at its final offsets."""
         kept: dict[str, deque[_Kept]] = {}
-        for group in lags:
+        self._shares.add(at_s, (group for group in lags if group.group.kind == SHARE))
+        for group in (group for group in lags if group.group.kind != SHARE):
             past = self._groups.get(group.group.name) or deque(maxlen=self._looks * _RAPID_LOOKS_FACTOR)
             has_members = bool(group.group.members)
             if past and past[-1].has_members != has_members:
@@ -110,6 +114,10 @@ class Window:
 
     def judge(self, group: GroupLag) -> JudgedGroup:
         """The verdicts on a group of the look that was added last."""
+        if group.group.kind == SHARE:
+            return _judged_share(group, self._shares.judge(group))
+        if is_unready(group.group):
+            return _judged_unready(group)
         name = group.group.name
         past = self._groups[name]
         known = _known(past, past[-1].places) if len(past) > 1 else []
@@ -121,9 +129,7 @@ class Window:
         )
         if known and (gaps_s := [verdict.commit_interval_s for verdict in verdicts if verdict.commit_interval_s]):
             self._sampled_intervals_s[name] = median_high(gaps_s)
-        names = (f"{entry.topic}:{entry.partition}" for entry in group.partitions)
-        lags = [entry.lag for entry in group.partitions]
-        whole = judge_group(zip(names, verdicts, strict=True), lags)
+        whole = _summed_up(group, verdicts)
         if group.held_back:
             whole = _with_held_back(whole, group.partitions)
             pairs = zip(verdicts, group.partitions, strict=True)
@@ -145,6 +151,26 @@ class Window:
         if is_known and (circumstances.read or looks[0].committed == entry.committed):
             return judge([*looks, LagSample(known[-1][0].at_s, entry.committed, entry.end)], circumstances)
         return judge(_looks(known, number), circumstances, self._patience_s)
+
+
+def _summed_up(group: GroupLag, verdicts: Sequence[LagVerdict]) -> LagVerdict:
+    names = (f"{entry.topic}:{entry.partition}" for entry in group.partitions)
+    return judge_group(zip(names, verdicts, strict=True), [entry.lag for entry in group.partitions])
+
+
+def _judged_share(group: GroupLag, verdicts: tuple[LagVerdict, ...]) -> JudgedGroup:
+    if not verdicts:
+        reason = "the group has no start offset in a topic that this user may describe"
+        return JudgedGroup(group, LagVerdict(None, reason), ())
+    return JudgedGroup(group, _summed_up(group, verdicts), verdicts)
+
+
+def _judged_unready(group: GroupLag) -> JudgedGroup:
+    """No member of such a streams group has a task, whatever the lag is."""
+    details = "; ".join(status.detail for status in group.statuses) or "the coordinator refuses the topology's topics"
+    verdict = LagVerdict("not-ready", f"no tasks are assigned: {details}")
+    partitions = tuple(verdict._replace(never=bool(entry.lag)) for entry in group.partitions)
+    return JudgedGroup(group, verdict._replace(never=bool(group.total)), partitions)
 
 
 class LagEvidence:

@@ -8,16 +8,17 @@ from typing import Any, Final, Literal
 from logctl.admin.listings import shell_words
 
 Word = Literal[
-    "ok", "unsubscribed", "behind", "falling-behind", "blocked", "out-of-range", "expired", "rewinding", "stalled",
-    "stopped",
+    "ok", "unsubscribed", "behind", "falling-behind", "redelivering", "blocked", "out-of-range", "expired", "rewinding",
+    "stalled", "window-full", "stopped", "not-ready",
 ]  # fmt: skip
 """What is wrong, from mild to severe."""
 
 Level = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
-"""The coarser scale that JSON and CSV give as the verdict: 'warning' stands for the six mildest faults."""
+"""The coarser scale that JSON and CSV give as the verdict: 'warning' stands for the seven mildest faults."""
 
 _LEVELS: Final[Mapping[str | None, Level | None]] = {
     None: None, "ok": "ok", "rewinding": "rewinding", "stalled": "stalled", "stopped": "stopped",
+    "window-full": "stalled", "not-ready": "stopped",
 }  # fmt: skip
 
 MORE_CONSUMERS: Final = "add consumers, up to the number of partitions, or raise their quota"
@@ -32,6 +33,18 @@ _REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
     "stalled": ("check the consumer's log, and the next record", "group peek GROUP --topic PARTITION"),
     "stopped": ("start the group's consumers", ""),
 }  # fmt: skip
+MORE_MEMBERS: Final = "add members, also beyond the number of partitions, or raise share.partition.max.record.locks"
+FEWER_REDELIVERIES: Final = (
+    "check why the members release records; if jobs outlast their locks, raise share.record.lock.duration.ms"
+)
+_SHARE_REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
+    **_REMEDIES,
+    "behind": (MORE_MEMBERS, ""),
+    "falling-behind": (MORE_MEMBERS, ""),
+    "redelivering": (FEWER_REDELIVERIES, ""),
+    "expired": ("extend the retention; the group resumes at the first offset by itself", ""),
+    "window-full": ("check why the record is not acknowledged", "group peek GROUP --topic PARTITION"),
+}
 
 
 def level_of(word: Word | None) -> Level | None:
@@ -44,9 +57,9 @@ def word_of(item: Mapping[str, Any]) -> str | None:
     return word
 
 
-def remedy_of(word: Word | None, group: str, topic: str, partition: int) -> str | None:
+def remedy_of(word: Word | None, group: str, topic: str, partition: int, is_shared: bool = False) -> str | None:
     """Return what to do about a partition with this verdict, with the command if there is one."""
-    advice, command = _REMEDIES.get(word, (None, ""))
+    advice, command = (_SHARE_REMEDIES if is_shared else _REMEDIES).get(word, (None, ""))
     if not command:
         return advice
     names = {"GROUP": group, "TOPIC": topic, "PARTITION": f"{topic}:{partition}"}

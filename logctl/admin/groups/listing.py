@@ -11,6 +11,7 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
+    from logctl.admin.groups.streams_status import StreamsStatus
     from logctl.client.admin.group_kinds import Group, Member
     from logctl.client.admin.groups import GroupOverview
 
@@ -28,6 +29,23 @@ class Coordinator(TypedDict):
     address: str
 
 
+class GroupStatus(TypedDict):
+    code: Annotated[
+        str, "missing-source-topics, incorrectly-partitioned-topics, missing-internal-topics or stale-topology"
+    ]
+    detail: str
+    topics: list[str]
+    remedy: str
+
+
+class MemberTasks(TypedDict):
+    process_id: str
+    endpoint: Annotated[str | None, "the host and port at which the process answers interactive queries"]
+    active: Annotated[list[str], "the tasks that the member runs, as SUBTOPOLOGY_PARTITION"]
+    standby: list[str]
+    warmup: list[str]
+
+
 class DescribedMember(TypedDict):
     member: Annotated[str, "the member's id within the group"]
     instance: Annotated[str | None, "group.instance.id of a static member"]
@@ -43,6 +61,7 @@ class DescribedMember(TypedDict):
     subscribed: Annotated[
         list[str], "the member's subscribed topics and /regular expressions/; empty in classic groups"
     ]
+    tasks: Annotated[MemberTasks | None, "the member's tasks in a streams group; null in other groups"]
 
 
 class DescribedGroup(TypedDict):
@@ -54,6 +73,7 @@ class DescribedGroup(TypedDict):
     coordinator: Coordinator
     epoch: Annotated[int | None, "group epoch; null in classic groups"]
     assignment_epoch: Annotated[int | None, "the group epoch that the target assignment was computed for"]
+    statuses: Annotated[list[GroupStatus], "the faults of a streams group's topics and topology"]
     members: list[DescribedMember]
 
 
@@ -90,6 +110,24 @@ _MEMBER_COLUMNS = (
 )
 
 
+def _tasks(title: str, role: str) -> Column:
+    def cell(member: Mapping[str, Any]) -> str | None:
+        return ",".join((member.get("tasks") or {}).get(role, ())) or None
+
+    return Column(title, cell, wide=True, prose=True)
+
+
+_TASK_COLUMNS = (_tasks("ACTIVE-TASKS", "active"), _tasks("STANDBY-TASKS", "standby"), _tasks("WARMUP-TASKS", "warmup"))
+
+
+def with_tasks(columns: Sequence[Column]) -> list[Column]:
+    """Return the columns for members of streams groups, whose plain table has tasks in place of partitions."""
+    is_wide = {"PARTITIONS": True, "ASSIGNMENT": True, "ACTIVE-TASKS": False, "STANDBY-TASKS": False}
+    return [column._replace(wide=is_wide.get(column.title, column.wide)) for column in columns]
+
+
+_OF_STREAMS_MEMBERS = [column for column in with_tasks((*_MEMBER_COLUMNS, *_TASK_COLUMNS)) if not column.wide]
+
 DESCRIBED = Listing(
     "groups",
     DescribedGroup,
@@ -108,12 +146,14 @@ DESCRIBED = Listing(
             Column("COORDINATOR", lambda group: group["coordinator"]["id"]),
             Column("COORDINATOR-ADDRESS", lambda group: group["coordinator"]["address"]),
         ),
+        last_columns=_TASK_COLUMNS,
+        plain_columns=lambda group: _OF_STREAMS_MEMBERS if group["type"] == "streams" else None,
     ),
     OfCluster,
 )
 
 
-MEMBERS = Listing("members", MemberOfGroup, (plain("GROUP", "group"), *_MEMBER_COLUMNS), also=OfCluster)
+MEMBERS = Listing("members", MemberOfGroup, (plain("GROUP", "group"), *_MEMBER_COLUMNS, *_TASK_COLUMNS), also=OfCluster)
 
 
 def _count(assignment: Mapping[str, list[int]] | None) -> object:
@@ -130,7 +170,7 @@ def listed(group: GroupOverview) -> ListedGroup:
     }
 
 
-def described(group: Group) -> DescribedGroup:
+def described(group: Group, statuses: Sequence[StreamsStatus] = ()) -> DescribedGroup:
     broker = group.coordinator
     return {
         "name": group.name,
@@ -141,8 +181,16 @@ def described(group: Group) -> DescribedGroup:
         "coordinator": {"id": broker.node_id, "address": str(broker.address)},
         "epoch": group.epoch,
         "assignment_epoch": group.assignment_epoch,
+        "statuses": status_items(statuses),
         "members": [member_item(member) for member in group.members],
     }
+
+
+def status_items(statuses: Sequence[StreamsStatus]) -> list[GroupStatus]:
+    return [
+        {"code": status.code, "detail": status.detail, "topics": list(status.topics), "remedy": status.remedy}
+        for status in statuses
+    ]
 
 
 def member_item(member: Member) -> DescribedMember:
@@ -156,6 +204,22 @@ def member_item(member: Member) -> DescribedMember:
         "assignment": _as_lists(member.assignment),
         "target": _as_lists(member.target),
         "subscribed": list(member.subscribed),
+        "tasks": _member_tasks(member.entry) if member.kind == "streams" else None,
+    }
+
+
+def _member_tasks(entry: Any) -> MemberTasks:
+    def names(tasks: Sequence[Any]) -> list[str]:
+        ordered = sorted(tasks, key=lambda task: (len(task.subtopology_id), task.subtopology_id))
+        return [f"{task.subtopology_id}_{number}" for task in ordered for number in sorted(task.partitions)]
+
+    endpoint, assigned = entry.user_endpoint, entry.assignment
+    return {
+        "process_id": entry.process_id,
+        "endpoint": endpoint and f"{endpoint.host}:{endpoint.port}",
+        "active": names(assigned.active_tasks),
+        "standby": names(assigned.standby_tasks),
+        "warmup": names(assigned.warmup_tasks),
     }
 
 
@@ -174,4 +238,5 @@ def _headline(item: Mapping[str, Any]) -> str:
         f"coordinator {coordinator['id']} ({coordinator['address']})",
         f"members {len(item['members'])}",
     ]
-    return neutral(", ".join(parts)) + "\n"
+    lines = [", ".join(parts), *(f"{status['detail']}; {status['remedy']}" for status in item["statuses"])]
+    return "".join(f"{neutral(line)}\n" for line in lines)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypedDict
 
+from logctl.admin.groups.share_listing import FrontRecord, front_record
 from logctl.admin.listings.cells import or_dash
 from logctl.admin.listings.columns import DETAIL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
@@ -39,6 +40,7 @@ class PeekedPartition(TypedDict):
     committed: int
     end: int
     lag: int
+    front: Annotated[FrontRecord | None, "the delivery state of a share group's next record; null for other groups"]
     records: list[PeekedRecord]
 
 
@@ -78,6 +80,7 @@ def peeked_item(peeked: Peeked) -> PeekedPartition:
         "committed": entry.committed or 0,
         "end": entry.end or 0,
         "lag": entry.lag or 0,
+        "front": front_record(entry) if entry.is_shared else None,
         "records": [
             *(_record(record, "read") for record in peeked.before),
             *(_record(record, "later" if number else "next") for number, record in enumerate(peeked.unread)),
@@ -113,4 +116,7 @@ def _headers(headers: list[PeekedHeader]) -> str | None:
 def _headline(item: Mapping[str, Any]) -> str:
     offsets = f"offset {item['committed']}, end offset {item['end']}"
     line = f"{item['topic']}:{item['partition']}: group {item['group']} is at {offsets}, lag {item['lag']:,}"
+    if (front := item["front"]) and front["state"]:
+        holder = f" by {front['client_id'] or front['member']}" if front["member"] else ""
+        line += f"; the next record is {front['state']}{holder}, delivery count {front['delivery_count']}"
     return neutral(line) + "\n"

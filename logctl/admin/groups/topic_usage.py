@@ -98,9 +98,9 @@ def _readers(
         subscribed = topics_read(lag.group)
         for topic, entries in partitions.items():
             is_running = bool(lag.group.members) and (subscribed is None or topic in subscribed)
-            members = len({entry.member.member_id for entry in entries if entry.member})
+            members = len({member.member_id for entry in entries for member in entry.members})
             total = GroupLag(lag.group, tuple(entries)).total
-            ended = sum(entry.lag == 0 and entry.committed == entry.end and not entry.held_back for entry in entries)
+            ended = sum(map(_is_at_end, entries))
             at_end = ended == counts.get(topic)
             reader: ReadingGroup = {
                 "group": lag.group.name, "running": is_running, "members": members, "lag": total, "at_end": at_end,
@@ -113,6 +113,11 @@ def _readers(
     for topic, reader in resting:
         reader["last_commit_ms"] = commits_ms.get((reader["group"], topic))
     return by_topic, failures
+
+
+def _is_at_end(entry: PartitionLag) -> bool:
+    """The stored start offset of a share group may lie before records that are finished."""
+    return entry.lag == 0 and (entry.is_shared or entry.committed == entry.end) and not entry.held_back
 
 
 def hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:

@@ -20,7 +20,7 @@ class Nested(NamedTuple):
     rows that a plain table shows, where the headline sums up the others. `details`: lines after the headline that
     scripts do not expect; unless `always_details`, they are shown only on a terminal and with headers.
     `last_columns`: further columns of the rows, which CSV has after the item's, so that earlier columns keep their
-    places.
+    places. `plain_columns`: the columns of an item's plain table, or None for the usual columns.
     """
 
     field: str
@@ -31,6 +31,7 @@ class Nested(NamedTuple):
     details: Callable[[Mapping[str, Any]], str] | None = None
     always_details: bool = False
     last_columns: Sequence[Column] = ()
+    plain_columns: Callable[[Mapping[str, Any]], Sequence[Column] | None] | None = None
 
 
 class Listing(NamedTuple):

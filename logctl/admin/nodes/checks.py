@@ -45,7 +45,7 @@ CHECKS: Final[dict[str, Check]] = {
     "under-min-isr": Check(("topics", "min_isr"), partition_checks.under_min_isr),
     "at-min-isr": Check(("topics", "min_isr"), partition_checks.at_min_isr, ("moves",)),
     "internal-topics": Check(("topics", "factors"), partition_checks.internal_topics, ("moves", "fenced")),
-    "group-coordinators": Check(("topics", "coordinators"), partition_checks.group_coordinators),
+    "group-coordinators": Check(("topics", "coordinators"), partition_checks.group_coordinators, ("min_isr",)),
     "no-preferred-leader": Check(("topics",), partition_checks.preferred_leader),
     "controller": Check((), quorum_checks.active_controller, ("quorum",)),
     "lagging-quorum": Check(("quorum",), quorum_checks.lagging_quorum),

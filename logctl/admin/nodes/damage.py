@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.wording import counted
-from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.storage import describe_damage
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
@@ -38,7 +38,7 @@ class LogDamage(NamedTuple):
 
     @property
     def is_internal(self) -> bool:
-        return self.topic in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, METADATA_TOPIC)
+        return self.topic in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, METADATA_TOPIC)
 
     @property
     def subject(self) -> str:

@@ -15,7 +15,7 @@ from logctl.admin.nodes.findings import (
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.nodes.rack_spread import crowded_partitions
 from logctl.admin.wording import counted
-from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
 
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -122,6 +122,17 @@ def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[
         sentence = f"{count} {fault} (some groups have no coordinator): {first_ten(numbers)}"
         hint = f"check the server log of the {OFFSETS_TOPIC} leaders; the affected groups can neither join nor commit"
         yield finding_of(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
+    state = view.topics.get(SHARE_STATE_TOPIC)
+    unwritable = [
+        entry.number
+        for entry in (state.partitions if state else ())
+        if entry.leader is None or len(entry.isr) < _must_have(view, SHARE_STATE_TOPIC, entry)
+    ]
+    if unwritable:
+        count = counted(len(unwritable), "partition")
+        sentence = f"{count} cannot be written (some share groups cannot acknowledge records): {first_ten(unwritable)}"
+        hint = f"start the brokers that hold the replicas of {SHARE_STATE_TOPIC}"
+        yield finding_of(FindingSeverity.CRITICAL, f"topic {SHARE_STATE_TOPIC}", sentence, hint)
 
 
 def _stays(view: ClusterView, topic: str, partition: Partition) -> int:

@@ -225,6 +225,10 @@ _LOST_BY_GROWTH: Final = {
         "if partitions are added to __transaction_state, most open transactions cannot be committed any more, "
         "new producers do not fence existing ones with the same transactional id"
     ),
+    "__share_group_state": (
+        "if partitions are added to __share_group_state, most share groups lose their start offsets and "
+        "acknowledgements, because their state is looked up in other partitions"
+    ),
     METADATA_TOPIC: (
         f"if partitions are added to {METADATA_TOPIC}, most remote segments become unreadable, because their metadata "
         "is looked up in other partitions"

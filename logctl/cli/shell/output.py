@@ -165,7 +165,8 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
         is_plain = layout.form is Format.TABLE and not layout.columns and not layout.sort
         rows = nested.beside_headline(item) if nested.beside_headline and is_plain else item[nested.field]
         headline = nested.headline(item) + (details(item) if details else "")
-        yield headline + (_table_of(columns, rows, layout, left_out) if rows else "")
+        own = nested.plain_columns(item) if nested.plain_columns and is_plain else None
+        yield headline + (_table_of(own or columns, rows, layout, left_out) if rows else "")
 
 
 def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:

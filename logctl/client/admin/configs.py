@@ -199,6 +199,15 @@ def topic_configs(
     return entries, failures
 
 
+def group_values(cluster: Cluster, groups: Collection[str], name: str, deadline: Deadline) -> dict[str, str]:
+    """One setting of any number of groups, with one request. Groups without a value, or refused, are left out."""
+    if not groups:
+        return {}
+    request = _describe_request((Entity("group", group) for group in groups), [name], detailed=False)
+    results = cluster.ask(request, deadline).results
+    return {result.resource_name: entry.value for result in results for entry in result.configs if entry.value}
+
+
 def topic_overrides(entries: Iterable[Any]) -> dict[str, str]:
     """The values that are set on the topic itself, among its entries from `topic_configs`."""
     return {entry.name: entry.value or "" for entry in entries if entry.config_source == _SET_ON["topic"]}

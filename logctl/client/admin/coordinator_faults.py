@@ -20,6 +20,7 @@ from logctl.wire.offsets_topic import partition_for
 
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"
+SHARE_STATE_TOPIC: Final = "__share_group_state"
 _HANDOVER_S: Final = 2.0
 """How long a new leader may take to become the coordinator."""
 _FAULT_CODES: Final = (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.COORDINATOR_LOAD_IN_PROGRESS)

@@ -68,7 +68,7 @@ class Member(NamedTuple):
 
 class Group(NamedTuple):
     """`assignor` is empty until there is one; epochs are reported by every type but classic. `subtopologies`: those
-    of a streams group, as in the response."""
+    of a streams group, as in the response, with their `topology_epoch`."""
 
     name: str
     kind: str
@@ -80,6 +80,7 @@ class Group(NamedTuple):
     epoch: int | None = None
     assignment_epoch: int | None = None
     subtopologies: tuple[Any, ...] = ()
+    topology_epoch: int = 0
 
     @property
     def idle(self) -> bool:
@@ -247,8 +248,8 @@ def _streams_group(group: Any) -> Group:
         sources[part.subtopology_id] = (*part.source_topics, *repartitioned)
     members = tuple(_streams_member(member, sources) for member in group.members)
     return Group(
-        group.group_id, STREAMS, group.group_state, STREAMS, "", NOWHERE, members, group.group_epoch,
-        group.assignment_epoch, subtopologies,
+        group.group_id, STREAMS, group.group_state, STREAMS, group.assignor_name or "", NOWHERE, members,
+        group.group_epoch, group.assignment_epoch, subtopologies, group.topology.epoch if group.topology else 0,
     )  # fmt: skip
 
 

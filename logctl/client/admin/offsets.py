@@ -143,7 +143,8 @@ def _fetch_results(request: Any, response: Any) -> Iterator[GroupResult]:
 
 
 def fetch_share_starts(coordinators: Coordinators, groups: Iterable[str], deadline: Deadline) -> CoordinatorAnswers:
-    """By share group and topic: the response's entries with the start offsets."""
+    """By share group and topic: the response's entries with the start offsets. A partition that could not be read has
+    -1 as its start offset and lag."""
     return coordinators.ask(groups, _starts_request, _read_starts, deadline)
 
 
@@ -181,9 +182,12 @@ def _starts_request(groups: list[str]) -> Message:
 
 def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
     for group in response.groups:
-        topics = {
-            topic.topic_name: [entry for entry in topic.partitions if not entry.error_code] for topic in group.topics
-        }
+        topics = {}
+        for topic in group.topics:
+            topics[topic.topic_name] = [entry for entry in topic.partitions if entry.error_code not in _TOPIC_IS_GONE]
+            for entry in topic.partitions:
+                if entry.error_code:
+                    entry.start_offset = entry.lag = -1
         yield GroupResult(group.group_id, group.error_code, group.error_message, topics)
 
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.groups.lag_listing import SUMMARY, catch_up_text
 from logctl.admin.groups.lag_words import word_of
 from logctl.admin.groups.listing import LISTED
+from logctl.admin.groups.share_listing import FIGURE_COLUMNS, figure_texts
 from logctl.admin.listings.columns import Column, count, plain
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.wording import counted
@@ -57,6 +58,8 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
     lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
     catch_up = catch_up_text(item)
     figures = {
+        **figure_texts(item),
+        "in repartition topics": item.get("repartition_lag") and f"{item['repartition_lag']:,}",
         "oldest unread": item["time_lag_ms"] and duration_text(item["time_lag_ms"]),
         "reads": item["commit_rate"] is not None and rate_count_text(item["commit_rate"]),
         "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
@@ -123,6 +126,7 @@ def _partition_columns(partitions: Sequence[Item]) -> list[TableColumn]:
         listed(Column("PARTITION", lambda row: f"{row['topic']}:{row['partition']}")),
         listed(count("COMMITTED", "committed")),
         listed(count("LAG", "lag"), behind_style),
+        *(listed(column._replace(spare=2)) for column in FIGURE_COLUMNS[:2] if any(map(figure_texts, partitions))),
         bar_column(
             "", lambda row: (row["lag"] or 0) / largest, lambda row: "", _LAG_BAR_CELLS, 0, verdict_style, spare=1
         ),
@@ -198,6 +202,7 @@ class GroupsView(ResourceView):
             lag("PARTITIONS", 5, wide=True),
             lag("NO-OFFSET", 5, wide=True),
             lag("UNCOMMITTED-LAG", 6, wide=True),
+            *(lag(column.title, 6, wide=True) for column in FIGURE_COLUMNS),
             listed(of_group["COORDINATOR"]._replace(spare=6)),
         ]
 
@@ -210,7 +215,8 @@ class GroupsView(ResourceView):
         lines = wrapped([(self._trouble(item), ALERT)], width) if self._trouble(item) else []
         if group is None:
             return Detail(item["name"], lines or [[("reading the lag…", MUTED)]])
-        title = f"{item['name']}  {group['state']}, {counted(group['member_count'], 'member')}"
+        kind = f"{group['type']} group, " if group["type"] in ("share", "streams") else ""
+        title = f"{item['name']}  {kind}{group['state']}, {counted(group['member_count'], 'member')}"
         lines += verdict_lines(group, width, self.store.advice)
         if partitions := group["partitions"]:
             lines += table_lines(_partition_columns(partitions), partitions, width)

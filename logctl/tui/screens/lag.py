@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import LAG
+from logctl.admin.groups.share_listing import FIGURE_COLUMNS, WINDOW_COLUMNS, figure_of, figure_texts
 from logctl.admin.listings.units import count_text
 from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -30,11 +31,12 @@ if TYPE_CHECKING:
 
 _SHOWN: Final = ("READS", "WRITES", "CATCH-UP", "REASON")
 """Columns that are shown here, and by the shell only with all columns."""
+_NOT_OF_QUEUES: Final = ("CLIENT-ID", "MEMBER", "HOST", "METADATA", "UNCOMMITTED-LAG", "WAITS-FOR")
 _JUDGEMENT: Final = ("verdict", "diagnosis", "reason", "remedy", "commit_rate", "produce_rate")
 _VERDICT_AGE_MAX_S: Final = 20.0
 _SPARE: Final = {
     "REASON": 7, "READS": 6, "WRITES": 6, "CLIENT-ID": 5, "END": 4, "CATCH-UP": 3, "TIME-LAG": 2, "COMMITTED": 1,
-    "VERDICT": ESSENTIAL,
+    "VERDICT": ESSENTIAL, "WAITING": 1, "IN-FLIGHT": 1, "REDELIVERED": 3, "WINDOW": 4, "FRONT": 5,
 }  # fmt: skip
 
 
@@ -100,17 +102,27 @@ class LagView(ReadView):
 
     def columns(self) -> Sequence[TableColumn]:
         styles = {"LAG": behind_style, "TIME-LAG": behind_style, "VERDICT": verdict_style}
+        shown, columns = set(_SHOWN), list(LAG.columns)
+        if self.layout_key():
+            after_lag = [column.title for column in columns].index("LAG") + 1
+            columns[after_lag:after_lag] = FIGURE_COLUMNS
+            columns = [*(column for column in columns if column.title not in _NOT_OF_QUEUES), *WINDOW_COLUMNS]
+            shown = {column.title for column in (*FIGURE_COLUMNS, *WINDOW_COLUMNS)} | {"READS", "WRITES"}
         return [
             listed(
                 column._replace(
-                    wide=column.wide and column.title not in _SHOWN,
+                    wide=column.wide and column.title not in shown,
                     spare=_SPARE.get(column.title, column.spare),
                     cell=lag_state if column.title == "VERDICT" else column.cell,
                 ),
                 styles.get(column.title, lambda item: ""),
             )
-            for column in LAG.columns
+            for column in columns
         ]
+
+    def layout_key(self) -> bool:
+        """Whether the group is a share group whose leaders report their windows."""
+        return any(map(figure_texts, super().items()))
 
     def pages(self) -> Sequence[Page]:
         return group_pages(self.argument)
@@ -119,7 +131,11 @@ class LagView(ReadView):
         offsets = {"committed": item["committed"], "first offset": item["start"], "end offset": item["end"]}
         fields = [(label, count_text(offset)) for label, offset in offsets.items()]
         texts = {"client": "client_id", "host": "host", "member": "member", "waits for": "waits_for"}
-        fields += [(label, item[field]) for label, field in texts.items() if item[field]]
+        if item.get("share"):
+            fields = [("start offset", fields[0][1]), *fields[1:], ("members", str(figure_of(item, "members")))]
+            fields += [(column.title.lower(), str(text)) for column in WINDOW_COLUMNS if (text := column.cell(item))]
+        else:
+            fields += [(label, item[field]) for label, field in texts.items() if item[field]]
         return Detail(
             f"{item['topic']}:{item['partition']}",
             [*verdict_lines(item, width, self.store.advice), *field_lines(fields, width)],

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from logctl.admin.groups.listing import MEMBERS
+from logctl.admin.groups.listing import MEMBERS, with_tasks
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
@@ -46,7 +46,12 @@ class MembersView(ReadView):
         return ReadItems([member for member in found.items if member["group"] == self.argument], found.errors)
 
     def columns(self) -> Sequence[TableColumn]:
-        return all_listed([column for column in MEMBERS.columns if column.title != "GROUP"])
+        columns = [column for column in MEMBERS.columns if column.title != "GROUP"]
+        return all_listed(with_tasks(columns) if self.layout_key() else columns)
+
+    def layout_key(self) -> bool:
+        """Whether the members are those of a streams group."""
+        return any(member.get("tasks") for member in self.items())
 
     def pages(self) -> Sequence[Page]:
         return group_pages(self.argument)

@@ -34,6 +34,7 @@ class AlertRule(NamedTuple):
 
 
 _NODE: Final = "{{ or $labels.node $labels.broker $labels.instance }}"
+_GROUP: Final = "{{ $labels.consumergroup }}"
 _SERVICE: Final = "{{ or $labels.local_service $labels.instance }}"
 _VOLUME: Final = "The volume of {{ or $labels.log_dir $labels.path }} on node " + _NODE
 _MISSING_BROKERS: Final = 'logctl_health_findings{@exporter, check="missing-brokers", severity="warning"}'
@@ -68,6 +69,14 @@ def _failing(api: str) -> AlertRule:
     )  # fmt: skip
 
 
+def _of_verdict(name: str, word: str, summary: str) -> AlertRule:
+    """Any verdict counts in the measure, so that a healthy group has a series."""
+    verdicts = "max by (@cluster, consumergroup, verdict) (logctl_consumergroup_verdict{@exporter})"
+    condition = f'and on (cluster, consumergroup, verdict) logctl_consumergroup_verdict{{@exporter, verdict="{word}"}}'
+    return AlertRule(name, "warning", LONG, verdicts, condition, summary, _GROUP_LAG)
+
+
+_GROUP_LAG: Final = "logctl group lag CLUSTER -- <consumergroup>"
 _USED: Final = _of_volumes("1 - FREE / SIZE")
 
 _ALERTS: Final = (
@@ -134,7 +143,15 @@ _ALERTS: Final = (
         "> 300 and on (cluster, consumergroup) "
         "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0)",
         "Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind",
-        "logctl group lag CLUSTER -- <consumergroup>",
+        _GROUP_LAG,
+    ),
+    _of_verdict("ShareWindowFull", "window-full", "A record holds the full window of share group " + _GROUP),
+    _of_verdict("ShareGroupRedelivering", "redelivering", f"Share group {_GROUP} gets many records again"),
+    _of_verdict("StreamsGroupNotReady", "not-ready", f"Streams group {_GROUP} is not ready"),
+    AlertRule(
+        "DeadLetterTopicUnusable", "warning", LONG,
+        "max by (@cluster, consumergroup, topic) (logctl_sharegroup_dead_letter_topic_usable{@exporter})", "== 0",
+        "Share group " + _GROUP + " cannot write to its dead-letter topic {{ $labels.topic }}",
     ),
     AlertRule(
         "CriticalHealthFinding", "critical", MEDIUM,

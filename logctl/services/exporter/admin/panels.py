@@ -54,6 +54,13 @@ def _top(query: str) -> str:
     return f"topk(10, {query})"
 
 
+def _of_groups(gauge: str) -> str:
+    return _top(f"sum by (consumergroup) (max by (consumergroup, topic) ({gauge}{{@exporter}}))")
+
+
+_REDELIVERIES: Final = (
+    "max by (consumergroup, topic, partition) (rate(logctl_sharegroup_redeliveries_total{@exporter}[$__rate_interval]))"
+)
 _REQUEST_TIME: Final = "logctl_request_duration_seconds"
 _FIRING: Final = 'ALERTS{cluster="$cluster", alertname=~"Logctl.+", alertstate="firing"}'
 _FINDINGS: Final = "max by (severity, check, subject, outcome) (logctl_health_finding{@exporter})"
@@ -102,6 +109,24 @@ _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         }),
         _graph("Members per group", "short", {
             "{{consumergroup}}": _top("max by (consumergroup) (kafka_consumergroup_members{@exporter})"),
+        }),
+    ),
+    "Share and streams groups": (
+        _graph(
+            "Share group records", "short",
+            {
+                "{{consumergroup}} waiting": _of_groups("logctl_sharegroup_waiting_records"),
+                "{{consumergroup}} in flight": _of_groups("logctl_sharegroup_in_flight_records"),
+            },
+            "Records that wait for a member, and records that members hold. Only logctl nodes report them.",
+        ),
+        _graph(
+            "Share group redeliveries", "cps",
+            {"{{consumergroup}}": _top(f"sum by (consumergroup) ({_REDELIVERIES})")},
+            "Records per second that are delivered again after a release or an expired lock.",
+        ),
+        _graph("Streams group tasks", "short", {
+            "{{consumergroup}} {{role}}": _top("max by (consumergroup, role) (logctl_streamsgroup_tasks{@exporter})"),
         }),
     ),
     "Requests": (

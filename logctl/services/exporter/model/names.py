@@ -45,6 +45,34 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         _GROUP_TOPIC,
         "Partitions whose oldest unread record has no timestamp, or one in the future; absent if there are none.",
     ),
+    "logctl_sharegroup_waiting_records": (_GROUP_TOPIC, "Unfinished records that no member holds. From logctl nodes."),
+    "logctl_sharegroup_in_flight_records": (_GROUP_TOPIC, "Records that members hold. From logctl nodes."),
+    "logctl_sharegroup_redelivered_records": (
+        _GROUP_TOPIC,
+        "Records in flight that were delivered before. From logctl nodes.",
+    ),
+    "logctl_sharegroup_window_usage_ratio": (
+        _GROUP_PARTITION,
+        "Size of the window, divided by its limit; from 1 on, no new record is delivered. From logctl nodes.",
+    ),
+    "logctl_sharegroup_deliveries_total": (_GROUP_PARTITION, "Records delivered to members. From logctl nodes."),
+    "logctl_sharegroup_redeliveries_total": (
+        _GROUP_PARTITION,
+        "Deliveries after a release or an expired lock. From logctl nodes.",
+    ),
+    "logctl_sharegroup_partitions_without_start_offset": (
+        _GROUP_TOPIC,
+        "Partitions in which the share group has no start offset yet, and so no known lag.",
+    ),
+    "logctl_sharegroup_dead_letter_topic_usable": (
+        _GROUP_TOPIC,
+        "1 if the share group's dead-letter topic can take records, else 0; absent without such a topic.",
+    ),
+    "logctl_streamsgroup_tasks": ((*_GROUP, "role"), "Number of the streams group's active, standby or warmup tasks."),
+    "logctl_streamsgroup_status": (
+        (*_GROUP, "status"),
+        "Always 1; the label gives a fault of the streams group, such as missing-source-topics.",
+    ),
     "logctl_topic_partition_size_bytes": (_PARTITION, "Size of the partition's local log on its leader."),
     "logctl_topic_size_bytes": (_TOPIC, "Size of the topic's local logs, counting only the leader replicas."),
     "logctl_topic_all_replicas_size_bytes": (_TOPIC, "Bytes in the topic's local logs, counting all replicas."),

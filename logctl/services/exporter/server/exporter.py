@@ -27,6 +27,7 @@ from logctl.services.exporter.server.group_families import (
 )
 from logctl.services.exporter.server.health import TimedHealth
 from logctl.services.exporter.server.reading import ClusterReading
+from logctl.services.exporter.server.share_families import share_families, streams_families
 from logctl.services.exporter.server.verdicts import VerdictTracker
 
 
@@ -59,6 +60,8 @@ class ClusterExporter:
             found += member_families(reading.commits.groups) + lag_families(reading.lags, reading.unread, lines)
             verdicts = self._verdicts.verdicts(time.monotonic(), reading.commits.groups, reading.lags, reading.unread)
             found.append(verdict_family(verdicts))
+            found += share_families(reading.lags.shares, reading.commits.dead_letter_topics)
+            found += streams_families(reading.commits.groups, reading.commits.statuses)
         if reading.lags is not None and TIME_LAG in reading.parts:
             now_ms = int((reading.began_s + reading.duration_s) * 1000)
             found += time_lag_families(reading.lags, reading.unread, now_ms, lines)

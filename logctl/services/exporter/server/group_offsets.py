@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from operator import attrgetter
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
-from logctl.admin.groups.lag import Entries, describe_listed, positions_of
+from logctl.admin.groups.lag import Entries, GroupLag, describe_listed, positions_of, share_lag
 from logctl.admin.groups.markers import Position
+from logctl.admin.groups.streams_status import StreamsStatus, read_statuses
 from logctl.client.admin.group_kinds import SHARE, Group, topics_read
 from logctl.client.admin.partition_offsets import Edges
+from logctl.client.admin.share_windows import ReportedWindow, share_windows
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.services.exporter.model.scope import NameFilter
@@ -26,6 +31,9 @@ class GroupCommits(NamedTuple):
     groups: Mapping[str, Group]
     offsets: Mapping[str, Entries]
     failures: Mapping[str, LogctlError]
+    windows: Mapping[str, Mapping[TopicPartition, ReportedWindow]] = MappingProxyType({})
+    dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
+    statuses: Mapping[str, Sequence[StreamsStatus]] = MappingProxyType({})
 
 
 class TopicLag(NamedTuple):
@@ -43,10 +51,12 @@ class TopicLag(NamedTuple):
 
 
 class GroupLags(NamedTuple):
-    """`by_group`: group -> topic -> lag. `ends`: the last stable offset behind each position."""
+    """`by_group`: group -> topic -> lag. `ends`: the last stable offset behind each position. `shares`: the
+    share groups again, with their windows and the partitions without a start offset."""
 
     by_group: dict[str, dict[str, TopicLag]]
     ends: dict[Position, int]
+    shares: Sequence[GroupLag] = ()
 
     @property
     def lacks_ends(self) -> bool:
@@ -69,7 +79,11 @@ def read_commits(cluster: Cluster, names: NameFilter, deadline: Deadline) -> Gro
         again, _ = meant(coordinators, GroupSelection(), deadline)
         existing = {name: group for name, group in again.items() if group is not None}
         failures.update((name, unknown_group(name, existing)) for name in described.unknown if name in existing)
-    return GroupCommits(described.groups, positions_of(coordinators, described.groups, failures, deadline), failures)
+    groups = described.groups
+    offsets = positions_of(coordinators, groups, failures, deadline)
+    shares = [name for name in offsets if groups[name].kind == SHARE]
+    windows, statuses = share_windows(cluster, shares, deadline), read_statuses(cluster, groups, deadline)
+    return GroupCommits(groups, offsets, failures, windows, dead_letter_topics(cluster, shares, deadline), statuses)
 
 
 def lags_of(
@@ -77,16 +91,19 @@ def lags_of(
 ) -> GroupLags:
     """Offsets of other topics than `topics`, and of partitions that no longer exist, are left out. `subscribed_only`:
     as `ExportScope` has it."""
-    found = GroupLags({}, {})
+    shares: list[GroupLag] = []
+    found = GroupLags({}, {}, shares)
     edges_of: dict[str, list[_Column]] = {}
     for name, offsets in sorted(commits.offsets.items()):
         of_group = found.by_group[name] = {}
         group = commits.groups[name]
         is_share = group.kind == SHARE
         subscribed = topics_read(group) if subscribed_only and group.members else None
-        for topic in sorted(
-            topic for topic in offsets if topic in topics and (subscribed is None or topic in subscribed)
-        ):
+        chosen = sorted(topic for topic in offsets if topic in topics and (subscribed is None or topic in subscribed))
+        if is_share:
+            windows = commits.windows.get(name, {})
+            shares.append(share_lag(group, {topic: offsets[topic] for topic in chosen}, windows, ends))
+        for topic in chosen:
             count = len(topics[topic].partitions)
             if topic not in edges_of:
                 edges_of[topic] = [(edge.of(topic) + [None] * count)[:count] for edge in ends[:3]]

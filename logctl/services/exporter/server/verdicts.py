@@ -14,7 +14,9 @@ from logctl.admin.groups.lag import PartitionLag
 from logctl.admin.groups.lag_verdict import MAX_PATIENCE_S, SEVERITY, LagSample, judge
 from logctl.admin.groups.lag_window import LagEvidence
 from logctl.admin.groups.lag_words import Word
-from logctl.client.admin.group_kinds import Group
+from logctl.admin.groups.share_verdict import ShareHistory
+from logctl.admin.groups.streams_status import is_unready
+from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.services.exporter.server.group_families import without_markers
 from logctl.services.exporter.server.group_offsets import GroupLags, TopicLag
 from logctl.services.exporter.server.time_lag import UnreadRecords
@@ -44,16 +46,22 @@ class VerdictTracker:
 
     def __init__(self) -> None:
         self._past: dict[tuple[str, str, bool], list[_Columns]] = {}
+        self._shares = ShareHistory()
 
     def verdicts(
         self, at_s: float, groups: Mapping[str, Group], lags: GroupLags, unread: UnreadRecords | None
     ) -> dict[str, Word]:
         """Take in a reading, and return the verdicts. A group without a verdict is left out."""
-        earlier, self._past, verdicts = self._past, {}, {}
+        earlier, self._past = self._past, {}
+        verdicts: dict[str, Word] = {}
+        self._shares.add(at_s, lags.shares)
+        of_shares = {lag.group.name: [verdict.word for verdict in self._shares.judge(lag)] for lag in lags.shares}
         for name, topics in lags.by_group.items():
-            group, words = groups[name], list[Word | None]()
+            group, words = groups[name], of_shares.get(name, [])
+            if is_unready(group):
+                words.append("not-ready")
             evidence = LagEvidence(group, None)
-            for topic, lag in topics.items():
+            for topic, lag in topics.items() if group.kind != SHARE else ():
                 values = without_markers(lag, unread)
                 if None in values:
                     words.append(None)
@@ -115,4 +123,4 @@ def _words(
 def _start(lag: TopicLag, index: int) -> int:
     """Return where the unread records begin. A lag without such a position means that all of them were deleted."""
     position = lag.positions[index]
-    return position[2] if position else lag.offsets[index] + (0 if lag.is_reported else lag.lags[index] or 0)
+    return position[2] if position else lag.offsets[index] + (lag.lags[index] or 0)

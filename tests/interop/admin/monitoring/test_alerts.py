@@ -110,10 +110,15 @@ def warning(check):
     return {f'e1,e2 logctl_health_findings check="{check}", severity="warning"': "1"}
 
 
+def verdict(word):
+    return {f'e1,e2 logctl_consumergroup_verdict consumergroup="jobs", verdict="{word}"': "1"}
+
+
 def flushes(seconds):
     return {"n1 logctl_flush_duration_seconds_sum": seconds, "n1 logctl_flush_duration_seconds_count": "0+10"}
 
 
+DEAD_LETTERS = 'e1,e2 logctl_sharegroup_dead_letter_topic_usable consumergroup="jobs", topic="dlq.jobs"'
 FAULTS = [
     ("NodeDown", {"n2 up": "0"} | READ_ERRORS),
     ("NodeDown", {"n2 up": "0"} | BROKER_MISSING),
@@ -143,6 +148,10 @@ FAULTS = [
     ("TierUploadStalled", {"n1 logctl_tier_backlog_bytes": "2048"}),
     ("ConsumerLag", lagging("billing", "301")),
     ("ConsumerLag", {'e1,e2 kafka_consumergroup_lag_sum consumergroup="old", topic="t"': "40+1"}),
+    ("ShareWindowFull", verdict("window-full")),
+    ("ShareGroupRedelivering", verdict("redelivering")),
+    ("StreamsGroupNotReady", verdict("not-ready")),
+    ("DeadLetterTopicUnusable", {DEAD_LETTERS: "0"}),
     ("CriticalHealthFinding", {'e1,e2 logctl_health_findings check="quorum", severity="critical"': "1"}),
     *(("LastingHealthWarning", warning(check)) for check in ("connect", "expiring-certificates")),
     *(("QuorumAtRisk", warning(check)) for check in ("lagging-quorum", "quorum-voters")),
@@ -161,6 +170,7 @@ FAULTS = [
 HARMLESS = [
     {},
     WITHOUT_NODES,
+    verdict("ok") | {DEAD_LETTERS: "1"},
     APACHE_CONTROLLER | WITHOUT_EXPORTERS,
     NO_CONTROLLER,  # the scraped nodes are cut off, and the exporter reaches an Apache controller
     {"n2 up": "1x28 0 0", f"n2 {CONTROLLER}activecontrollercount": "0x27 1 1 1"},

@@ -22,7 +22,12 @@ from support.fakes.cluster_views import (
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.causes.services import ServiceCode
+from logctl.admin.groups.dead_letters import DeadLetterTopic
+from logctl.admin.groups.lag import GroupLag
+from logctl.admin.groups.streams_status import StreamsStatus
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
+from logctl.client.admin.group_kinds import NOWHERE, Group
+from logctl.client.admin.share_windows import ReportedWindow
 
 
 def test_a_stalled_group_leads_to_its_record():
@@ -115,3 +120,56 @@ def test_a_group_that_gains_on_retention_loses_nothing():
 def test_many_groups_are_merged():
     groups = [backlog("stopped", name=f"g{number}", member=None) for number in range(1200)]
     assert titles(backlogs=groups)[4:] == ["Group g4 has no members", "1,195 more groups have no members"]
+
+
+def shared(word, **options):
+    whole = backlog(word, **options)
+    [(entry, verdict)] = whole.partitions
+    window = ReportedWindow(5078, 5178, 100, front_state="acquired", front_member_id=MEMBER.member_id)
+    return whole._replace(partitions=((entry._replace(sharers=(MEMBER,), window=window), verdict),))
+
+
+@pytest.mark.parametrize(
+    ("group", "kind", "verbs"),
+    [
+        (shared("window-full"), "group-window-full", ["consume", "remove-members"]),
+        (shared("stalled"), "group-stalled", ["consume"]),
+        (shared("redelivering", rates=(4.0, 4.0)), "group-redelivering", []),
+        (shared("expired", start=5100), "group-losing-records", []),
+    ],
+)
+def test_a_share_group_has_its_own_causes_and_is_never_to_be_reset(group, kind, verbs):
+    [cause] = causes(backlogs=[group])
+    assert (cause["kind"], [command.split()[1] for command in commands(cause)]) == (kind, verbs)
+    assert "reset" not in cause["hint"]
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (None, []),
+        ("missing", [["topic create dlq.jobs --config errors.deadletterqueue.group.enable=true"]]),
+        ("not-enabled", [["config set errors.deadletterqueue.group.enable=true --topic dlq.jobs"]]),
+        ("wrong-prefix", [[]]),
+    ],
+)
+def test_a_dead_letter_topic_that_takes_no_records_is_a_cause(fault, expected):
+    found = causes(dead_letter_topics={"jobs": DeadLetterTopic("dlq.jobs", fault)})
+    assert list(map(commands, found)) == expected
+
+
+def test_a_streams_group_without_its_source_topic_is_a_cause():
+    group = Group("app", "streams", "NotReady", "streams", "", NOWHERE, (MEMBER,))
+    lag = GroupLag(group, (), (StreamsStatus("missing-source-topics", "", ("users",)),))
+    [cause] = causes(unassigned_groups=[lag])
+    assert (cause["kind"], commands(cause)[0]) == ("group-not-ready", "topic create users")
+
+
+@pytest.mark.parametrize(
+    ("internal", "count"), [((), 0), (("__consumer_offsets",), 1), (("__consumer_offsets", "__share_group_state"), 0)]
+)
+def test_a_share_group_without_the_state_topic_is_a_cause_if_the_user_could_see_that_topic(internal, count):
+    view = SOUND._replace(topics=dict.fromkeys(("orders", *internal), SOUND.topics["orders"]))
+    group = Group("jobs", "share", "Stable", "share", "", NOWHERE, (MEMBER._replace(subscribed=("orders",)),))
+    found = causes_of(Evidence(view, [], NOW_MS, unassigned_groups=[GroupLag(group, ())]))
+    assert [cause["kind"] for cause in found].count("group-not-ready") == count

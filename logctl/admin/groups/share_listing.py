@@ -1,0 +1,121 @@
+"""The figures of share groups in the listing of lag."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
+
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column
+from logctl.admin.listings.units import count_text
+
+if TYPE_CHECKING:
+    from logctl.admin.groups.lag import PartitionLag
+
+
+class FrontRecord(TypedDict):
+    offset: int
+    state: Annotated[
+        Literal["available", "acquired", "archiving"] | None,
+        "the record's state; 'archiving': on its way to the dead-letter topic; null: not reported",
+    ]
+    delivery_count: Annotated[int | None, "how often the record was delivered; null: not reported"]
+    member: Annotated[str | None, "the member that holds the record's lock"]
+    client_id: str | None
+
+
+class ShareFigures(TypedDict):
+    waiting: Annotated[int | None, "number of unfinished records that no member holds; null: not reported"]
+    in_flight: Annotated[int | None, "number of records that members hold; null: not reported"]
+    available_again: Annotated[
+        int | None, "number of waiting records that were released or whose lock expired; null: not reported"
+    ]
+    redelivered: Annotated[int | None, "number of records in flight that were delivered before; null: not reported"]
+
+
+class SharePartitionFigures(ShareFigures):
+    window: Annotated[int | None, "number of offsets from the start offset to the last delivered record"]
+    window_limit: Annotated[int | None, "the size of the window at which no new record is delivered"]
+    front: Annotated[
+        FrontRecord | None,
+        "the record at the start offset, which holds the window; null without lag. Apache Kafka stores the start "
+        "offset one acknowledgement late",
+    ]
+    members: Annotated[int, "number of members that the partition is assigned to"]
+
+
+def partition_figures(entry: PartitionLag) -> SharePartitionFigures:
+    window = entry.window
+    return {
+        **group_figures([entry]),
+        "window": window and window.end - window.start,
+        "window_limit": window and window.limit,
+        "front": front_record(entry),
+        "members": len(entry.members),
+    }
+
+
+def front_record(entry: PartitionLag) -> FrontRecord | None:
+    if not entry.lag or entry.committed is None:
+        return None
+    window = entry.window
+    return {
+        "offset": entry.committed,
+        "state": window and window.front_state,
+        "delivery_count": window and window.front_delivery_count,
+        "member": window and window.front_member_id,
+        "client_id": entry.holder and entry.holder.client_id,
+    }
+
+
+def group_figures(partitions: Sequence[PartitionLag]) -> ShareFigures:
+    """Return the sums. They are unknown unless each partition with a lag has a window."""
+    windows = [entry.window for entry in partitions if entry.window]
+    if not windows or any(entry.lag and not entry.window for entry in partitions):
+        return {"waiting": None, "in_flight": None, "available_again": None, "redelivered": None}
+    return {
+        "waiting": sum(entry.waiting or 0 for entry in partitions),
+        "in_flight": sum(window.acquired for window in windows),
+        "available_again": sum(window.available for window in windows),
+        "redelivered": sum(window.redelivered for window in windows),
+    }
+
+
+def figure_of(item: Mapping[str, Any], field: str) -> Any:
+    """Return a figure of a listed group or partition. Other groups, and earlier recordings, have none."""
+    return (item.get("share") or {}).get(field)
+
+
+def figure_texts(item: Mapping[str, Any]) -> dict[str, str]:
+    """Return the known figures of a listed group or partition, by their labels."""
+    figures = {label: figure_of(item, label.replace(" ", "_")) for label in ("waiting", "in flight", "redelivered")}
+    return {label: f"{figure:,}" for label, figure in figures.items() if figure is not None}
+
+
+def _figure(title: str, field: str, spare: int = 0) -> Column:
+    def value(item: Mapping[str, Any]) -> Any:
+        return figure_of(item, field)
+
+    return Column(title, lambda item: count_text(value(item)), True, True, value, spare=spare)
+
+
+def _window_text(row: Mapping[str, Any]) -> str | None:
+    size = figure_of(row, "window")
+    return None if size is None else f"{size:,}/{figure_of(row, 'window_limit'):,}"
+
+
+def _front_text(row: Mapping[str, Any]) -> str | None:
+    front = figure_of(row, "front")
+    if not front or not front["state"]:
+        return None
+    return f"{front['client_id'] or front['member'] or front['state']} (delivery {front['delivery_count']})"
+
+
+FIGURE_COLUMNS: Final = (
+    _figure("WAITING", "waiting"),
+    _figure("IN-FLIGHT", "in_flight"),
+    _figure("REDELIVERED", "redelivered", USEFUL),
+)
+WINDOW_COLUMNS: Final = (
+    Column("WINDOW", _window_text, True, True, lambda row: figure_of(row, "window"), spare=DETAIL),
+    Column("FRONT", _front_text, wide=True, spare=DETAIL),
+)

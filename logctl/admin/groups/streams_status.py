@@ -1,0 +1,115 @@
+"""Why a streams group gets no tasks, and which of its members run an old topology.
+
+A coordinator sends these statuses to members only. They are worked out here from the described topology and the topics
+that exist. The description lacks the copartition groups, so unequal source topics are only a likely reason.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, Literal, NamedTuple
+
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.group_kinds import STREAMS, Group
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.wire import errors
+
+NOT_READY: Final = "NotReady"
+StatusCode = Literal[
+    "missing-source-topics", "incorrectly-partitioned-topics", "missing-internal-topics", "stale-topology"
+]
+_REMEDIES: Final[Mapping[StatusCode, str]] = {
+    "missing-source-topics": "create the source topics, or correct their names in the application",
+    "incorrectly-partitioned-topics": "give joined topics the same number of partitions; for an internal topic, stop "
+    "the application and run `logctl stream reset`",
+    "missing-internal-topics": "the coordinator creates them with the member's rights: check the application's "
+    "`create` permission and its replication.factor",
+    "stale-topology": "upgrade or stop these instances",
+}
+
+
+class StreamsStatus(NamedTuple):
+    code: StatusCode
+    detail: str
+    topics: tuple[str, ...] = ()
+
+    @property
+    def remedy(self) -> str:
+        return _REMEDIES[self.code]
+
+
+def is_unready(group: Group) -> bool:
+    return group.kind == STREAMS and group.state == NOT_READY
+
+
+def topology_topics(group: Group) -> set[str]:
+    """Return the source, repartition and changelog topics of a streams group."""
+    return {name for part in group.subtopologies for name in (*part.source_topics, *_internal(part))}
+
+
+def repartition_topics(group: Group) -> set[str]:
+    return {topic.name for part in group.subtopologies for topic in part.repartition_source_topics}
+
+
+def read_statuses(
+    cluster: Cluster, groups: Mapping[str, Group], deadline: Deadline
+) -> dict[str, tuple[StreamsStatus, ...]]:
+    """Return the statuses of the groups that have any. Costs one request if a group is not ready, and else none."""
+    names = {topic for group in groups.values() if is_unready(group) for topic in topology_topics(group)}
+    counts = {
+        topic.name: len(topic.partitions)
+        for topic in (cluster.refresh(deadline, sorted(names)).topics if names else ())
+        if topic.partitions or topic.error_code in (errors.UNKNOWN_TOPIC_OR_PARTITION, errors.INVALID_TOPIC_EXCEPTION)
+    }
+    statuses = ((name, statuses_of(group, counts)) for name, group in groups.items() if group.kind == STREAMS)
+    return {name: of_group for name, of_group in statuses if of_group}
+
+
+def statuses_of(group: Group, counts: Mapping[str, int]) -> tuple[StreamsStatus, ...]:
+    """Return the statuses, the first to put right first. `counts`: the partitions of each topic, 0 for a topic that
+    does not exist; a topic of which that is unknown has no entry."""
+    statuses = list(_topic_statuses(group, counts)) if is_unready(group) else []
+    if stale := [member for member in group.members if member.entry.topology_epoch < group.topology_epoch]:
+        clients = listed(sorted({member.sentence for member in stale}))
+        statuses.append(StreamsStatus("stale-topology", f"an older topology runs in {clients}"))
+    return tuple(statuses)
+
+
+def _topic_statuses(group: Group, counts: Mapping[str, int]) -> Iterator[StreamsStatus]:
+    parts = group.subtopologies
+    if absent := sorted({topic for part in parts for topic in part.source_topics if counts.get(topic) == 0}):
+        yield StreamsStatus("missing-source-topics", f"missing source topics: {listed(absent)}", tuple(absent))
+        return
+    if wrong := dict(mismatch for part in parts for mismatch in _mismatches(part, counts)):
+        details = (
+            f"{topic} has {counted(counts[topic], 'partition')} instead of {needed}" for topic, needed in wrong.items()
+        )
+        yield StreamsStatus("incorrectly-partitioned-topics", f"internal topic {listed(details)}", tuple(wrong))
+        return
+    for part in parts:
+        sources = {topic: counts[topic] for topic in _inputs(part) if counts.get(topic)}
+        if len(set(sources.values())) > 1:
+            detail = listed(f"{topic} has {count}" for topic, count in sources.items())
+            detail = f"topics that may be joined differ in their number of partitions: {detail}"
+            yield StreamsStatus("incorrectly-partitioned-topics", detail, tuple(sources))
+    if absent := sorted({topic for part in parts for topic in _internal(part) if counts.get(topic) == 0}):
+        yield StreamsStatus("missing-internal-topics", f"missing internal topics: {listed(absent)}", tuple(absent))
+
+
+def _mismatches(part: Any, counts: Mapping[str, int]) -> Iterator[tuple[str, int]]:
+    """Yield the internal topics that exist with a wrong number of partitions, with the right number. A changelog needs
+    a partition for each task."""
+    inputs = [counts.get(topic, 0) for topic in _inputs(part)]
+    tasks = max(inputs) if inputs and all(inputs) else 0
+    needed = {topic.name: topic.partitions for topic in part.repartition_source_topics}
+    needed |= {topic.name: topic.partitions or tasks for topic in part.state_changelog_topics}
+    return ((topic, count) for topic, count in needed.items() if count and counts.get(topic, 0) not in (0, count))
+
+
+def _inputs(part: Any) -> list[str]:
+    return [*part.source_topics, *(topic.name for topic in part.repartition_source_topics)]
+
+
+def _internal(part: Any) -> list[str]:
+    return [topic.name for topic in (*part.repartition_source_topics, *part.state_changelog_topics)]

@@ -1,0 +1,74 @@
+"""The windows of share groups, as the leaders of their partitions report them (DescribeShareWindows)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any, Final, Literal, NamedTuple
+
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+
+FrontState = Literal["available", "acquired", "archiving"]
+_STATES: Final[dict[int, FrontState]] = {0: "available", 1: "acquired", 3: "archiving"}
+_PATIENCE_S: Final = 3.0
+
+
+class ReportedWindow(NamedTuple):
+    """The records of a partition from a share group's start offset up to the first that was never delivered.
+
+    `limit`: the most records that the window may span. `deliveries` and `redeliveries` are counted since the leader
+    loaded the partition. `front_*`: of the record at `start`; the state is None while the window is empty.
+    """
+
+    start: int
+    end: int
+    limit: int
+    acquired: int = 0
+    available: int = 0
+    archiving: int = 0
+    redelivered: int = 0
+    finished: int = 0
+    deliveries: int = 0
+    redeliveries: int = 0
+    front_state: FrontState | None = None
+    front_delivery_count: int = 0
+    front_member_id: str | None = None
+
+    @property
+    def unfinished(self) -> int:
+        return self.end - self.start - self.finished
+
+    @property
+    def is_full(self) -> bool:
+        return self.end - self.start >= self.limit
+
+
+WindowsByGroup = dict[str, dict[TopicPartition, ReportedWindow]]
+
+
+def share_windows(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> WindowsByGroup:
+    """Return the windows of these share groups, with one request to each broker.
+
+    A partition is missing if no member has fetched from its present leader, or if the leader lacks the API, refuses or
+    is silent. None of this is a failure: the lag is known without the window.
+    """
+    if not groups:
+        return {}
+    from logctl.wire.messages.describe_share_windows import DescribeShareWindowsRequest
+
+    requests = dict.fromkeys(cluster.brokers, DescribeShareWindowsRequest(list(groups)))
+    windows: WindowsByGroup = {}
+    for response in cluster.scatter(requests, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))).answers.values():
+        for group in response.groups:
+            of_group = windows.setdefault(group.group_id, {})
+            of_group.update(((entry.topic, entry.partition_index), _window(entry)) for entry in group.partitions)
+    return windows
+
+
+def _window(entry: Any) -> ReportedWindow:
+    return ReportedWindow(
+        entry.start_offset, entry.end_offset, entry.record_limit, entry.acquired, entry.available, entry.archiving,
+        entry.redelivered, entry.finished, entry.deliveries, entry.redeliveries, _STATES.get(entry.front_state),
+        entry.front_delivery_count, entry.front_member_id,
+    )  # fmt: skip

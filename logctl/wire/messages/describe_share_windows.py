@@ -1,0 +1,43 @@
+"""DescribeShareWindows (key 20009): the in-flight records of share groups, in the partitions that a broker leads.
+
+An API of logctl's nodes; Apache Kafka has none for this.
+"""
+
+from __future__ import annotations
+
+from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+
+
+class DescribeShareWindowsRequest(Message, api_key=20009, versions="0", flexible="0+"):
+    group_ids: list[str] = field(array(STRING), "0+")  # share groups
+
+
+class PartitionWindow(Struct):
+    topic: str = field(STRING, "0+")  # topic
+    partition_index: int = field(INT32, "0+")  # partition number
+    start_offset: int = field(INT64, "0+")  # first record that is not finished
+    end_offset: int = field(INT64, "0+")  # first record that was never acquired
+    record_limit: int = field(INT32, "0+")  # share.partition.max.record.locks
+    acquired: int = field(INT32, "0+")  # records that members hold
+    available: int = field(INT32, "0+")  # records that were released or whose lock expired
+    archiving: int = field(INT32, "0+")  # records on their way to the dead-letter topic
+    redelivered: int = field(INT32, "0+")  # acquired records that are in at least their second delivery
+    finished: int = field(INT32, "0+")  # acknowledged and archived records
+    deliveries: int = field(INT64, "0+")  # deliveries since this leader loaded the partition
+    redeliveries: int = field(INT64, "0+")  # those of them that were not a record's first
+    # of the record at the start offset: 0 available, 1 acquired, 3 archiving; -1 if the window is empty
+    front_state: int = field(INT8, "0+", default=-1)
+    front_delivery_count: int = field(INT16, "0+")  # how often that record was delivered
+    front_member_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # member that holds that record
+
+
+class GroupWindows(Struct):
+    group_id: str = field(STRING, "0+")  # group
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    partitions: list[PartitionWindow] = field(array(PartitionWindow), "0+")  # those that this leader has loaded
+
+
+class DescribeShareWindowsResponse(Message, api_key=20009, versions="0", flexible="0+"):
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed this client
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    groups: list[GroupWindows] = field(array(GroupWindows), "0+")  # the groups with a window here, or with an error
