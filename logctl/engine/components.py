@@ -391,6 +391,8 @@ class NodeComponents:
             self._start_share_coordinator(new, self.metadata.applied_offset)
             if self.broker.tier is not None:
                 self.broker.tier.apply(delta)
+            if self.broker.share_leader is not None:
+                self.broker.share_leader.apply(delta)
         for message in news(delta, self.settings.described()):
             self._log_event("settings", message)
 

@@ -50,6 +50,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
     from logctl.engine.broker.replication.fetcher import FetchLimits
     from logctl.engine.broker.shares.dead_letters import DeadLetterWriter
+    from logctl.engine.broker.shares.leader.share_leader import ShareLeader
     from logctl.engine.broker.shares.state.client import ShareStateClient
     from logctl.engine.broker.shares.state.coordinator import ShareCoordinator
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
@@ -128,6 +129,8 @@ class Broker:
         """None until the logs are open."""
         self.tier: TieredStorage | None = None
         """None without remote storage, and until the logs are open."""
+        self.share_leader: ShareLeader | None = None
+        """None until a member of a share group fetches from this node."""
         self._transport: Transport
         self._forwarding: Forwarding
         self.not_created: dict[str, str] = {}

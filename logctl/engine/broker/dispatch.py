@@ -84,6 +84,8 @@ SERVED: Final = (
     69,  # ConsumerGroupDescribe
     74,  # ListConfigResources
     75,  # DescribeTopicPartitions
+    78,  # ShareFetch
+    79,  # ShareAcknowledge
     80,  # AddRaftVoter
     81,  # RemoveRaftVoter
     83,  # InitializeShareGroupState

@@ -64,6 +64,8 @@ class Peer:
     by_token: bool = False
     """The login was with a delegation token."""
     refused_batches: RefusedBatches = field(default_factory=RefusedBatches, compare=False)
+    on_close: Callable[[int], None] | None = field(default=None, compare=False)
+    """Called with the connection id when the connection closes while the node runs."""
 
 
 VERIFICATION_LANE: Final = "verification"

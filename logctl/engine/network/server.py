@@ -155,6 +155,7 @@ class Server:
 
     def close(self) -> None:
         """Close all sockets, and end the threads that flush."""
+        self.stopping = True
         self.admission.close()
         for timer in (self._timer, self._sweeper):
             if timer is not None:
@@ -179,6 +180,10 @@ class Server:
         self.patience.pop(connection, None)
         self.buffers.done(connection)
         self.admission.quotas.left(connection.peer.host, connection.peer.listener)
+        if connection.peer.on_close is not None and not self.stopping:
+            self._deadlines_differ = self._exchange_is_due = True
+            self.tick_soon()
+            connection.peer.on_close(connection.peer.connection_id)
         if self.spent and not self.ticking:
             self.tick_soon()
 

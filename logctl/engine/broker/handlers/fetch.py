@@ -38,12 +38,12 @@ from logctl.engine.broker.fetch_sessions import CachedPartition, Read, Sessionle
 from logctl.engine.broker.metadata.loader import TOPIC_ID as METADATA_TOPIC_ID
 from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
 from logctl.engine.broker.partition_lookup import leader_of, replica_of, topic_name
+from logctl.engine.broker.partitions.aborted_transactions import aborted_transactions
 from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.broker.partitions.purgatory import DelayedOperation
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.rack_aware_selector import FOLLOWERS_SINCE, chooses_by_rack, nearest
 from logctl.engine.broker.request import PARKED, Answer, Request
-from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.engine.log.disk import DiskFault
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.wire import errors
@@ -275,7 +275,8 @@ class Fetching:
             if nearer is not None:
                 result.preferred_read_replica, self._urgent = nearer, True
             return result
-        aborted = _aborted(self.broker, replica, asked.fetch_offset, up_to, found.length) if committed else None
+        offset = asked.fetch_offset
+        aborted = aborted_transactions(self.broker, replica, offset, up_to, found.length) if committed else None
         if committed and aborted is None:
             return _partition_data(replica, asked.partition, stable, [], None)
         self._bytes += found.length
@@ -488,20 +489,3 @@ def _diverging(replica: Replica, last_fetched_epoch: int, fetch_offset: int) -> 
     if epoch < last_fetched_epoch or end < fetch_offset:
         return EpochEndOffset(epoch, end)
     return None
-
-
-def _aborted(
-    broker: Broker, replica: Replica, first: int, up_to: int, length_bytes: int
-) -> list[AbortedTransaction] | None:
-    """The aborted transactions with records among those returned; None until the scrub has found them."""
-    log = replica.log
-    if log.checks.is_checked_from(first):
-        found = log.aborted_transactions(first, up_to, length_bytes)
-        return [AbortedTransaction(one.producer_id, one.first_offset) for one in found]
-    if not log.checks.had_abort_index and TRANSACTION_TOPIC not in broker.image.topics:
-        return []
-    broker.scrubber.request(replica)
-    marked = log.checks.aborted_by_markers(first, length_bytes)
-    if marked is not None:
-        return [AbortedTransaction(*entry) for entry in marked]
-    return _aborted(broker, replica, first, up_to, length_bytes) if broker.scrubber.ensure_checked(replica) else None
