@@ -9,8 +9,14 @@ from functools import lru_cache
 def partition_for(group_id: str, partition_count: int) -> int:
     """The partition of `__consumer_offsets` that holds the group: the absolute value of Java's String.hashCode, modulo
     their number (and 0 for the one hash whose absolute value Java cannot express)."""
+    code = java_hash(group_id)
+    return (min(code, (1 << 32) - code) & 0x7FFFFFFF) % partition_count
+
+
+def java_hash(text: str) -> int:
+    """Return Java's String.hashCode as an unsigned number."""
     code = 0
-    units = group_id.encode("utf-16-be", "surrogatepass")
+    units = text.encode("utf-16-be", "surrogatepass")
     for place in range(0, len(units), 2):
         code = (31 * code + (units[place] << 8 | units[place + 1])) & 0xFFFFFFFF
-    return (min(code, (1 << 32) - code) & 0x7FFFFFFF) % partition_count
+    return code

@@ -141,7 +141,7 @@ _TABLE: Final = (
     ),
     config(
         "streams.rack.aware.assignment.tags", "list", "", anything, "group.streams.rack.aware.assignment.tags",
-        "Client tag keys, such as a zone, across whose values this streams group spreads its standby tasks.",
+        "Client tag keys that members of this streams group are warned to set. The sticky assignor does not use them.",
     ),
     config(
         "streams.session.timeout.ms", "int", "45000", at_least(1), "group.streams.session.timeout.ms",
