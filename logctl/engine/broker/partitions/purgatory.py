@@ -11,7 +11,7 @@ responses that are decided.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from heapq import heapify, heappop, heappush
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final
@@ -197,6 +197,13 @@ class DelayedOperationPurgatory:
             ready = True
         if ready:
             self._release(parked)
+
+    def call(self, callback: Callable[..., None], *arguments: Any) -> None:
+        """Call back a part of the node that has waited. A fault is noted, so that it affects no other callback."""
+        try:
+            callback(*arguments)
+        except Exception as error:
+            self.faults.append((callback, error))
 
     def _give_up(self, parked: DelayedOperation, now_ms: int) -> None:
         self._release(parked)

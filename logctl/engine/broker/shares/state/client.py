@@ -204,17 +204,14 @@ class ShareStateClient(Watcher):
         self._finish(queue, calls, answer)
 
     def _finish(self, queue: _Queue, calls: list[_Call], answer: StateAnswer) -> None:
-        """Answer calls that were taken from the queue. A fault in one callback does not affect the others."""
+        """Answer calls that were taken from the queue."""
         if queue.calls:
             self._start_soon(queue)
         else:
             queue.attempt = None
             del self._queues[queue.key]
         for call in calls:
-            try:
-                call.done(answer)
-            except Exception as error:
-                self._broker.waiting.faults.append((self, error))
+            self._broker.waiting.call(call.done, answer)
 
     # Time.
 

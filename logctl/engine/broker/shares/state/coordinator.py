@@ -62,7 +62,9 @@ class ShareCoordinator(CoordinatorRuntime[ShareStateShard]):
             setting("share.coordinator.write.timeout.ms"),
             setting("share.coordinator.state.topic.compression.codec"),
         )
-        super().__init__(topic, broker.node_id, broker.replicas, broker.waiting, broker.log_event)
+        super().__init__(
+            topic, broker.node_id, broker.replicas, broker.waiting, lambda _, line: broker.log_event("shares", line)
+        )
         self.appended_records = 0
         self._appends = broker.appends
         self._updates_per_snapshot = setting("share.coordinator.snapshot.update.records.per.snapshot")
