@@ -78,7 +78,7 @@ _TABLE: Final = (
     ),
     config(
         "errors.deadletterqueue.group.enable", "bool", "false", anything, "",
-        "Share groups may use this topic as their dead-letter queue.",
+        "* Share groups may use this topic as their dead-letter queue.",
     ),
     config(
         "file.delete.delay.ms", "long", "60000", at_least(0), "log.segment.delete.delay.ms",

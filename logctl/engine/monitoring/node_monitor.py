@@ -132,6 +132,10 @@ class NodeMonitor:
             yield from partition_metrics.of_partitions(broker.replicas, self._parts.metadata.image, self._traffic)
             yield from broker_metrics.of_cleaner(broker.cleaner)
             yield from broker_metrics.of_transactions(broker.transactions, broker.clock())
+        if broker.share_coordinator is not None:
+            from logctl.engine.monitoring.share_state_metrics import of_share_state
+
+            yield from of_share_state(broker, broker.share_coordinator)
         if broker.tier is not None:
             yield from broker_metrics.of_tier(broker.tier)
 

@@ -9,6 +9,7 @@ from logctl.engine.broker.shares.state import client, coordinator
 from logctl.engine.broker.shares.state.messages import answers_in, request_message
 from logctl.engine.broker.shares.state.model import StateAnswer, StateApi, StateRequest, StateWrite
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.monitoring.share_state_metrics import of_share_state
 from logctl.wire import errors
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
@@ -174,3 +175,14 @@ def test_the_state_of_a_deleted_topic_is_deleted(node, crashes):
     assert node.broker.share_coordinator.coordinator_at(0).shard.states == {}
     assert node.state_log.end_offset == 2
     assert node.call("read", 0).code == errors.UNKNOWN_TOPIC_OR_PARTITION
+
+
+def test_the_metrics_count_states_records_and_writes(node):
+    node.write(1)
+    node.write(2)
+    values = {family.name: list(family.rows) for family in of_share_state(node.broker, node.broker.share_coordinator)}
+    assert values["logctl_share_coordinator_partitions"] == [((), 1)]
+    assert (
+        values["logctl_share_coordinator_log_records"] == values["logctl_share_coordinator_records_total"] == [((), 3)]
+    )
+    assert values["logctl_share_state_writes_total"] == [((), 2)]
