@@ -1,7 +1,7 @@
 """Lines in the format of Apache's console producer and consumer, with their properties. Pure functions.
 
-The consumer's formatter has the properties print.timestamp, .partition, .offset, .headers, .key, .value (true or
-false), key.separator, line.separator, headers.separator and null.literal. The producer's reader has parse.key,
+The consumer's formatter has the properties print.timestamp, .partition, .offset, .delivery, .headers, .key, .value
+(true or false), key.separator, line.separator, headers.separator and null.literal. The producer's reader has parse.key,
 parse.headers, key.separator, headers.delimiter, headers.separator, headers.key.separator, null.marker and ignore.error.
 """
 
@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.records.text import Parsed, Writer, unescape
+from logctl.admin.records.text import CountedRecord, Parsed, Writer, unescape
 from logctl.common.errors import UsageError
 from logctl.wire.records import Headers, NewRecord, Record
 
-_PRINTED: Final = ("timestamp", "partition", "offset", "headers", "key", "value")
+_PRINTED: Final = ("timestamp", "partition", "offset", "delivery", "headers", "key", "value")
 _FORMATTER: Final = {
     **{f"print.{what}": "true" if what == "value" else "false" for what in _PRINTED},
     "key.separator": "\t",
@@ -73,6 +73,10 @@ def console_writer(given: Iterable[str]) -> Writer:
             return b"Partition:%d" % partition
         if what == "offset":
             return b"Offset:%d" % record.offset
+        if what == "delivery":
+            return b"Delivery:" + (
+                b"%d" % record.delivery_count if isinstance(record, CountedRecord) else b"NOT_PRESENT"
+            )
         if what == "headers":
             return headers(record)
         data = record.key if what == "key" else record.value

@@ -99,6 +99,18 @@ class ExactBytes(bytes):
     """A key or value of the input that names its own encoding, so that no format applies to it."""
 
 
+class CountedRecord(Record):
+    """A record that a share group has delivered `delivery_count` times."""
+
+    delivery_count = 0
+
+    @classmethod
+    def of(cls, record: Record, delivery_count: int) -> CountedRecord:
+        counted = cls(*record)
+        counted.delivery_count = delivery_count
+        return counted
+
+
 class Parsed(NamedTuple):
     """A record to send, and the partition it names, if it names one."""
 
@@ -163,7 +175,7 @@ class LineFormat(NamedTuple):
 
 # -- JSON lines ------------------------------------------------------------------------------------------------------
 
-_FIELDS: Final = frozenset(("topic", "partition", "offset", "timestamp", "key", "value", "headers"))
+_FIELDS: Final = frozenset(("topic", "partition", "offset", "delivery_count", "timestamp", "key", "value", "headers"))
 _MARKED: Final = frozenset(
     f"{part}_{marker}" for part in ("key", "value") for marker in ("encoding", "schema_id", "message", "needs_schema")
 )
@@ -174,8 +186,8 @@ _BLANK_IN_FILES: Final = b" \t\r\x1a"
 
 
 def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parsed | None:
-    """One JSON line as a record, None for a blank one. "topic" and "offset" are ignored. `encoded`: the parts that a
-    schema will encode, 'key' and 'value'. Raises UsageError naming line and field."""
+    """One JSON line as a record, None for a blank one. "topic", "offset" and "delivery_count" are ignored.
+    `encoded`: the parts that a schema will encode, 'key' and 'value'. Raises UsageError naming line and field."""
     if not line.strip(_BLANK_IN_FILES):
         return None
     item = _loaded(line, number)
@@ -319,6 +331,7 @@ def as_item(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
         "topic": topic,
         "partition": partition,
         "offset": record.offset,
+        **({"delivery_count": record.delivery_count} if isinstance(record, CountedRecord) else {}),
         "timestamp": record.timestamp,
         **_text_of("key", record.key, forms.key),
         **_schema_fields("key", record.key),
@@ -424,16 +437,19 @@ def one_by_one(write: Writer) -> BatchWriter:
     return lambda topic, partition, records: b"".join([write(topic, partition, record) for record in records])
 
 
-def template(text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE) -> BatchWriter:
+def template(text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE, *, is_shared: bool = False) -> BatchWriter:
     r"""A writer made of a template as kcat's -f: literal text with fields and the escapes \n \t \r \0 \xNN.
 
     %t topic, %p partition, %o offset, %T timestamp (ms), %D date and time (UTC), %k key, %K its length, %s value,
-    %S its length (-1: null), %h headers as name=value joined by commas, %% a percent sign. Raises UsageError.
+    %S its length (-1: null), %h headers as name=value joined by commas, %% a percent sign. With `is_shared` the
+    records are CountedRecords, and %d is the delivery count. Raises UsageError.
     """
     pieces: list[bytes | _Column] = []
     for found in _TEMPLATE.finditer(text):
         field, hexadecimal, escape, literal, lone = found.groups()
-        if field is not None:
+        if field == "d" and is_shared:
+            pieces.append(_delivery_counts)
+        elif field is not None:
             pieces.append(_field(field, text, null, forms))
         elif hexadecimal is not None:
             pieces.append(bytes((int(hexadecimal, 16),)))
@@ -457,6 +473,10 @@ def template(text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE) -> Batch
     return write
 
 
+def _delivery_counts(topic: str, partition: int, records: Sequence[Any]) -> list[bytes]:
+    return [b"%d" % record.delivery_count for record in records]
+
+
 def _field(letter: str, text: str, null: bytes, forms: Forms) -> bytes | _Column:
     fields: dict[str, bytes | _Column] = {
         "%": b"%",
@@ -475,7 +495,7 @@ def _field(letter: str, text: str, null: bytes, forms: Forms) -> bytes | _Column
         known = " ".join(f"%{name}" for name in fields)
         raise UsageError(
             f"%{letter} in the output template {text!r} is not a known placeholder",
-            f"an output template may use the placeholders {known}",
+            f"an output template may use the placeholders {known}, and with --share-group %d",
         )
     return fields[letter]
 
@@ -500,6 +520,7 @@ def values(null: bytes = b"", form: str = "string") -> BatchWriter:
 
 
 CSV_TITLES: Final = b"topic,partition,offset,timestamp,key,value,headers\n"
+SHARED_CSV_TITLES: Final = CSV_TITLES.replace(b"\n", b",delivery_count\n")
 
 
 def as_csv(null: bytes, forms: Forms) -> Writer:
@@ -512,7 +533,8 @@ def as_csv(null: bytes, forms: Forms) -> Writer:
         headers = ",".join(f"{name}={cell(value, 'string')}" for name, value in record.headers)
         key, value = cell(record.key, forms.key), cell(record.value, forms.value)
         numbers = str(partition), str(record.offset), iso_time(record.timestamp)
-        cells = (marked(topic), *numbers, marked(key), marked(value), marked(headers))
+        counts = (str(record.delivery_count),) if isinstance(record, CountedRecord) else ()
+        cells = (marked(topic), *numbers, marked(key), marked(value), marked(headers), *counts)
         return ",".join(map(_csv_cell, cells)).encode("utf-8", "backslashreplace") + b"\n"
 
     return line

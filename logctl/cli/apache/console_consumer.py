@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import signal
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
@@ -48,7 +48,7 @@ OPTIONS = """
 --value-deserializer <String>  Value deserializer: StringDeserializer, LongDeserializer, IntegerDeserializer, ...
 --version                      Show the version.
 """
-_OLDER_NAME: Final = "Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
+OLDER_NAME: Final = "Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
 _LATER_NAMES: Final = {
     "consumer-property": "command-property",
     "consumer.config": "command-config",
@@ -65,9 +65,11 @@ class _Ended(Exception):
 
 
 def run(given: GivenOptions) -> int:
+    from logctl.admin.records.internal_topics import FORMATTERS
+
     _check(given)
-    given.announce_older_names(_OLDER_NAME, _LATER_NAMES)
-    writer = None if _internal_formatter(given) else _writer(given)
+    given.announce_older_names(OLDER_NAME, _LATER_NAMES)
+    writer = None if _internal_formatter(given) else record_writer(given, FORMATTERS)
     code, counted = 0, [0]
     signal.signal(signal.SIGTERM, _end)
     try:
@@ -114,7 +116,7 @@ def _check(given: GivenOptions) -> None:
         raise Misused(f"auto.offset.reset={reset}: logctl supports only earliest and latest", with_options=False)
     if reset != "earliest" and "from-beginning" in given:
         raise Misused(f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}'")
-    if _group(given) is not None and "partition" in given:
+    if group_of(given) is not None and "partition" in given:
         raise Misused("Options group and partition cannot be specified together.")
     level = _isolation(given)
     if level not in _ISOLATION:
@@ -124,7 +126,7 @@ def _check(given: GivenOptions) -> None:
         )
 
 
-def _group(given: GivenOptions) -> str | None:
+def group_of(given: GivenOptions) -> str | None:
     """Raises Misused where option and property differ."""
     names = {given.text("group"), client_properties(given).get("group.id")} - {None}
     if len(names) > 1:
@@ -136,7 +138,7 @@ def _isolation(given: GivenOptions) -> str:
     return given.text("isolation-level") or client_properties(given).get("isolation.level", "read_uncommitted")
 
 
-def _limit(given: GivenOptions, name: str) -> int | None:
+def limit_of(given: GivenOptions, name: str) -> int | None:
     """A negative number means no limit."""
     number = given.number(name)
     return None if number is None or number < 0 else number
@@ -150,16 +152,16 @@ def _consume(session: Session, given: GivenOptions, writer: Writer | None, count
     from logctl.cli.record.output import masked
     from logctl.client.consumer import Consumer, Delivered
 
-    topics = _topics(session, given)
+    topics = topics_to_read(session, given)
     if not topics:
-        _print_timeout()
+        print_timeout()
         return
     options = _consume_options(given)._replace(prepare=masked(session) if writer else None)
     writer = writer or _internal_writer(given, masked(session))
     if include := given.text("include"):
         options = options._replace(wants_topic=topic_pattern(include).fullmatch)
     consumer = Consumer(session.cluster, topics, options)
-    close = _open(session, _group(given), consumer)
+    close = _open(session, group_of(given), consumer)
     try:
         for event in consumer.read():
             if not isinstance(event, Delivered):
@@ -169,14 +171,14 @@ def _consume(session: Session, given: GivenOptions, writer: Writer | None, count
             counted[0] += len(event.records)  # first, because a reader of the lines may answer with a signal at once
             sys.stdout.buffer.write(lines)
             sys.stdout.flush()
-        most = _limit(given, "max-messages")
+        most = limit_of(given, "max-messages")
         if "timeout-ms" in given and (most is None or counted[0] < most):
-            _print_timeout()
+            print_timeout()
     finally:
         close()
 
 
-def _print_timeout() -> None:
+def print_timeout() -> None:
     print(
         "ERROR Error processing message, terminating consumer process: \n"
         "org.apache.kafka.common.errors.TimeoutException",
@@ -184,11 +186,11 @@ def _print_timeout() -> None:
     )
 
 
-def _topics(session: Session, given: GivenOptions) -> list[str]:
+def topics_to_read(session: Session, given: GivenOptions) -> list[str]:
     """The topics to read. One that does not exist is requested, so that the cluster may create it, and waited for; none
     when the time is over."""
     name, include = given.text("topic"), given.text("include")
-    limit_ms = _limit(given, "timeout-ms")
+    limit_ms = limit_of(given, "timeout-ms")
     deadline = Deadline(_FOREVER_S if limit_ms is None else limit_ms / 1000)
     while True:
         if name is not None:
@@ -208,12 +210,12 @@ def _topics(session: Session, given: GivenOptions) -> list[str]:
 def _consume_options(given: GivenOptions) -> ConsumeOptions:
     from logctl.client.consumer import ConsumeOptions
 
-    partition, idle_ms = given.number("partition"), _limit(given, "timeout-ms")
+    partition, idle_ms = given.number("partition"), limit_of(given, "timeout-ms")
     return ConsumeOptions(
         _start(given),
         None,
         None if partition is None else (partition,),
-        _limit(given, "max-messages"),
+        limit_of(given, "max-messages"),
         _isolation(given) == "read_committed",
         idle_s=None if idle_ms is None else idle_ms / 1000,
         rewinds=True,
@@ -286,15 +288,16 @@ def _internal_writer(given: GivenOptions, masks: Masked | None) -> Writer:
     return written
 
 
-def _writer(given: GivenOptions) -> Writer:
+def record_writer(given: GivenOptions, other_formatters: Iterable[str]) -> Writer:
+    """`other_formatters`: the names that the script takes besides, for the message about an unknown name."""
     from logctl.admin.records.console import console_writer
-    from logctl.admin.records.internal_topics import FORMATTERS
+    from logctl.admin.records.text import CountedRecord
 
     name = given.text("formatter") or "DefaultMessageFormatter"
     if name.endswith("NoOpMessageFormatter"):
         return lambda topic, partition, record: b""
     if not name.endswith("DefaultMessageFormatter"):
-        known = ", ".join(("DefaultMessageFormatter", "NoOpMessageFormatter", *FORMATTERS))
+        known = ", ".join(("DefaultMessageFormatter", "NoOpMessageFormatter", *other_formatters))
         message = f"{name}: logctl cannot load Java classes; use one of {known}"
         raise ScriptFailure(message, "java.lang.ClassNotFoundException")
     properties = class_properties(given, "formatter")
@@ -315,7 +318,10 @@ def _writer(given: GivenOptions) -> Writer:
                 raise
             print(f"ERROR Error processing message, skipping this message: {error.message}", file=sys.stderr)
             return b""
-        return write(topic, partition, record._replace(**parts))
+        decoded = record._replace(**parts)
+        if isinstance(record, CountedRecord):
+            decoded = CountedRecord.of(decoded, record.delivery_count)
+        return write(topic, partition, decoded)
 
     return written
 

@@ -29,6 +29,7 @@ _LATER_NAMES: Final = {
     "bootstrap-servers": "bootstrap-server",
     "producer.config": "command-config",
     "consumer.config": "command-config",
+    "consumer-config": "command-config",
     "admin.config": "command-config",
     "producer-property": "command-property",
     "consumer-property": "command-property",

@@ -23,6 +23,7 @@ SCRIPTS: Final = {
     "kafka-get-offsets": "get_offsets",
     "kafka-console-producer": "console_producer",
     "kafka-console-consumer": "console_consumer",
+    "kafka-console-share-consumer": "console_share_consumer",
     "kafka-broker-api-versions": "broker_api_versions",
     "kafka-acls": "acls",
     "kafka-reassign-partitions": "reassign_partitions",

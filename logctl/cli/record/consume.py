@@ -9,11 +9,13 @@ import re
 from collections.abc import Callable
 from enum import Enum
 from functools import partial
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from logctl.cli.record import schema_options as schema
+from logctl.cli.record import share_options as share
 from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
 from logctl.cli.shell.command import streaming
 from logctl.common.durations import parse_duration_s
@@ -79,7 +81,8 @@ Shape = Annotated[
     typer.Option(
         "--format",
         metavar="TEMPLATE",
-        help="Output template: %t topic, %p partition, %o offset, %T timestamp, %D date, %k key, %s value, %h headers.",
+        help="Output template: %t topic, %p partition, %o offset, %T timestamp, %D date, %k key, %s value, %h headers; "
+        "with --share-group, %d delivery count.",
     ),
 ]
 IsolationLevel = Annotated[
@@ -183,6 +186,7 @@ DecodeKey = Annotated[
 @streaming
 def consume_command(
     session: Session,
+    place: typer.Context,
     topics: Topics = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
     partitions: Partitions = None,
@@ -191,6 +195,10 @@ def consume_command(
     offsets: Offsets = None,
     at_most: AtMost = None,
     group: ForGroup = None,
+    share_group: share.ForShareGroup = None,
+    release: share.Release = False,
+    reject: share.Reject = False,
+    rejects_undecodable: share.RejectUndecodable = False,
     include: Include = None,
     follow: Follow = False,
     idle: Idle = None,
@@ -221,26 +229,46 @@ def consume_command(
     """Read records, by default up to the current end of the topic, and print their values.
 
     The order within a partition is kept. A record must match all filters. Masking rules (the property logctl.mask) hide
-    parts of the records. Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer.
+    parts of the records. Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer and
+    kafka-console-share-consumer.
 
     \b
-    Examples (--group commits offsets):
+    Examples (--group commits offsets, --share-group accepts records):
       logctl record consume orders --from -10 -o json
       logctl record consume orders --group billing
+      logctl record consume jobs --share-group workers -n 1
     """
+    return _consume(session, SimpleNamespace(**locals()))
+
+
+def _consume(session: Session, given: SimpleNamespace) -> int | None:
+    """`given` has the parameters of the command."""
     from logctl.cli.record.output import read_records
 
-    _check_group(group, count, partitions)
-    keep, words = _filtered(session, search, key, key_regex, grep, tuple(headers or ()), tombstones, invert)
-    flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
-    printed = _printed(form, shape, formatter, flags, null_value)._replace(searched=words)
-    reading = schema.SchemaReading.of(session, key_file, schema_file, proto_path, avro_json)
-    decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode}, reading)
-    span, idle = ("beginning" if from_beginning else start, stop), idle if timeout_ms is None else f"{timeout_ms}ms"
-    options = _with_offsets(_options(session, span, partitions, at_most, isolation, follow, idle), offsets, group)
-    chosen, matches = _topics(session, topics, named, include)
+    sources = {name: given.place.get_parameter_source(name) for name in vars(given)}
+    typed = {name for name, source in sources.items() if source and source.name != "DEFAULT"}
+    share.check_share_options(given.share_group, typed)
+    _check_group(given.group, given.count, given.partitions)
+    filters = given.key, given.key_regex, given.grep, tuple(given.headers or ()), given.tombstones, given.invert
+    keep, words = _filtered(session, given.search, *filters)
+    form, is_shared = given.form, given.share_group is not None
+    flags = {part: flag.value for part, flag in (("key", given.key_form), ("value", given.value_form)) if flag}
+    printed = _printed(form, given.shape, given.formatter, flags, given.null_value, is_shared)._replace(searched=words)
+    reading = schema.SchemaReading.of(session, given.key_file, given.schema_file, given.proto_path, given.avro_json)
+    decoded = _decoded_parts(form, flags, {"key": given.decode_key, "value": given.decode}, reading)
+    span = "beginning" if given.from_beginning else given.start, given.stop
+    idle = given.idle if given.timeout_ms is None else f"{given.timeout_ms}ms"
+    options = _options(session, span, given.partitions, given.at_most, given.isolation, given.follow, idle)
+    options = _with_offsets(options, given.offsets, given.group)
+    chosen, matches = _topics(session, given.topics, given.named, given.include)
     printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags, reading)
-    return read_records(session, group, chosen, options._replace(keep=keep, wants_topic=matches), printed, count)
+    options = options._replace(keep=keep, wants_topic=matches)
+    if not is_shared:
+        return read_records(session, given.group, chosen, options, printed, given.count)
+    from logctl.cli.record.share_reading import ShareChoice, consume_shared
+
+    choice = ShareChoice(given.share_group, given.release, given.reject, given.rejects_undecodable)
+    return consume_shared(session, choice, chosen, options, printed)
 
 
 def _filtered(session: Session, search: str | None, *fields: Any) -> tuple[Keep | None, str]:
@@ -391,6 +419,7 @@ def _printed(
     formatter: list[str] | None,
     flags: dict[str, str],
     null_value: str | None,
+    is_shared: bool,
 ) -> Printed:
     """How records are to be written. Raises UsageError."""
 
@@ -404,9 +433,11 @@ def _printed(
 
         return Printed(text.one_by_one(console_writer(formatter)))
     if shape is not None:
-        return Printed(text.template(shape, null, chosen))
+        return Printed(text.template(shape, null, chosen, is_shared=is_shared))
     if form is RecordForm.CSV:
-        return Printed(text.one_by_one(text.as_csv(null, chosen)), text.CSV_TITLES)
+        return Printed(
+            text.one_by_one(text.as_csv(null, chosen)), text.SHARED_CSV_TITLES if is_shared else text.CSV_TITLES
+        )
     if form is RecordForm.YAML:
         return Printed(text.one_by_one(text.as_yaml(chosen)))
     if form is RecordForm.JSON:

@@ -132,6 +132,7 @@ USES: Final = {
     "kafka-transactions": ("list", "describe-producers topic partition", "abort topic partition start-offset"),
     "kafka-console-producer": ("topic=one-topic command-property reader-property",),
     "kafka-console-consumer": ("topic=one-topic timeout-ms=1 max-messages", "include=topic timeout-ms=1"),
+    "kafka-console-share-consumer": ("topic=one-topic timeout-ms=1 max-messages=0",),
     "kafka-producer-perf-test": ("topic=one-topic num-records record-size throughput command-property",),
     "kafka-consumer-perf-test": ("topic=one-topic num-records timeout=50",),
     "kafka-dump-log": ("files",),

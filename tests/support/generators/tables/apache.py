@@ -31,9 +31,7 @@ def _options_without_equivalent(*scripts: str) -> str:
 
 
 def share_consumers() -> str:
-    return _options_without_equivalent(
-        "kafka-console-share-consumer", "kafka-share-consumer-perf-test", "kafka-verifiable-share-consumer"
-    )
+    return _options_without_equivalent("kafka-share-consumer-perf-test", "kafka-verifiable-share-consumer")
 
 
 def jmx() -> str:

@@ -1,0 +1,299 @@
+"""Prints records as a member of a share group, and acknowledges each record once it has arrived in the output.
+
+The number of records in a fetch follows the speed of the output, from a single record upwards. A slow worker therefore
+holds few records that other members could handle, and an early end uses up few deliveries.
+
+A released record comes again at once. A run that releases and does not wait for records therefore keeps its locks, and
+releases by closing its sessions: it uses one delivery of each record, not all.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from shlex import quote
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.records.text import CountedRecord, Undecodable
+from logctl.admin.wording import counted
+from logctl.cli.record.confirmed_output import ConfirmedOutput
+from logctl.cli.record.input import Interrupts
+from logctl.cli.shell import output
+from logctl.cli.shell.confirm import check_allowed
+from logctl.cli.shell.exits import Exit
+from logctl.client.admin.configs import Entity, describe_settings
+from logctl.client.admin.offsets import StartOffset, fetch_start_offsets
+from logctl.client.consumer import ConsumeOptions, Delivered
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, ranges
+from logctl.client.read_errors import partition_text
+from logctl.client.share_consumer import FailedAcknowledgement, LockedRecord, ShareConsumer
+from logctl.client.share_session import ShareOutcome
+from logctl.common.errors import (
+    AccessDenied,
+    DeadlineExceeded,
+    LogctlError,
+    OperationFailed,
+    PartialFailure,
+    UsageError,
+)
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.cli.record.output import Printed
+
+RecordText = Callable[[LockedRecord], bytes | None]
+"""Returns the output for a record, or None to reject the record."""
+
+_MOST_RECORDS: Final = 500
+_FETCH_WORTH_S: Final = 0.5
+"""A fetch asks for what the output takes in this time. Records wait no longer for their acknowledgement."""
+_LINGER_S: Final = 2.0
+"""How long a read without --follow waits for unfinished records. A leader that loads a group's state has none."""
+_START_SETTING: Final = "share.auto.offset.reset"
+
+
+class ShareChoice(NamedTuple):
+    """The group, and how its records are acknowledged."""
+
+    group: str
+    releases: bool = False
+    rejects: bool = False
+    rejects_undecodable: bool = False
+
+    @property
+    def outcome(self) -> ShareOutcome:
+        """Of the records that were written."""
+        return ShareOutcome.RELEASE if self.releases else ShareOutcome.REJECT if self.rejects else ShareOutcome.ACCEPT
+
+
+class ShareReading:
+    """One run as a member. Of `options`, the end (`stop`, `idle_s`, `at_most`) and `wants_topic` apply."""
+
+    def __init__(self, session: Session, choice: ShareChoice, topics: Sequence[str], options: ConsumeOptions) -> None:
+        self.handled = 0
+        """The records that have arrived in the output, or were rejected instead."""
+        self.unfinished = 0
+        """The group's reported lag when a read without --follow found no more records."""
+        self.interrupts = Interrupts(termination=True)
+        self._session = session
+        self._outcome = choice.outcome
+        self._releases_at_end = choice.releases and options.stop is not None
+        self._options = options
+        is_endless = options.stop is None and options.idle_s is None
+        self._consumer = ShareConsumer(
+            session.cluster,
+            choice.group,
+            topics,
+            session.timeout_s,
+            wants_topic=options.wants_topic,
+            is_endless=is_endless,
+        )
+        self._partitions: list[TopicPartition] = []
+        self._output = ConfirmedOutput()
+        self._refused = self._unknown = 0
+
+    def run(self, text_of: RecordText, head: bytes = b"") -> None:
+        """Read until the options or a signal end the run. Raises the errors of the consumer and of the output."""
+        session, consumer = self._session, self._consumer
+        check_allowed(session, "group.read", f"read topics as a member of share group {consumer.group}")
+        self._partitions = consumer.check(session.deadline)
+        skipped = self._skipped_topics()
+        output.write_bytes(head, at_once=True)
+        with self.interrupts:
+            try:
+                if self._options.at_most != 0:
+                    consumer.heartbeat()
+                    self._explain_start(skipped)
+                    self._read(text_of)
+            finally:
+                consumer.close()
+
+    def check_acknowledged(self) -> None:
+        """Raises if records were written whose acknowledgement failed."""
+        group = self._consumer.group
+        hint = f"run `logctl group lag {quote(group)}` to see what the group has not finished"
+        if self._refused:
+            message = f"{counted(self._refused, 'record')} could not be acknowledged, and may be delivered again"
+            if self._refused == self.handled:
+                raise OperationFailed(message, hint)
+            raise PartialFailure(message, [], hint)
+        if self._unknown:
+            raise DeadlineExceeded(f"the acknowledgement of {counted(self._unknown, 'record')} got no answer", hint)
+
+    # -- reading -------------------------------------------------------------------------------------------------------
+
+    def _read(self, text_of: RecordText) -> None:
+        consumer, at_most = self._consumer, self._options.at_most
+        size, quiet_since_s, assigned_s = 1, time.monotonic(), time.monotonic()
+        while not self.interrupts.pending and self.handled != at_most:
+            self._output.check_reader()
+            left = None if at_most is None else at_most - self.handled
+            records = consumer.poll(min(size, left or size))[:left]
+            began_s = time.monotonic()
+            if records:
+                self._write(records, text_of)
+                fitting = int(len(records) * _FETCH_WORTH_S / max(time.monotonic() - began_s, 1e-6))
+                size = max(1, min(fitting, 2 * size, _MOST_RECORDS))
+            if consumer.assignment:
+                assigned_s = time.monotonic()
+            elif began_s - assigned_s > self._session.timeout_s:
+                self._check_unassigned()
+            if not consumer.empty_rounds:
+                quiet_since_s = time.monotonic()
+            elif self._has_ended(began_s - quiet_since_s):
+                return
+
+    def _check_unassigned(self) -> None:
+        group = self._consumer.group
+        if self._options.stop is not None or self._options.idle_s is not None:
+            raise OperationFailed(
+                f"share group {group} assigned no partition to this member within {self._session.timeout_s:g} s",
+                f"run `logctl group members {quote(group)}` to see the assignments, or add --follow to wait",
+            )
+        self._session.cluster.warn_operator(f"share group {group} has assigned no partition to this member; waiting")
+
+    def _has_ended(self, quiet_s: float) -> bool:
+        """Whether the read ends, now that the leaders have had no record for `quiet_s`."""
+        if self._options.stop is None:
+            return self._options.idle_s is not None and quiet_s >= self._options.idle_s
+        starts = self._start_offsets() or {}
+        lags = [starts[partition].lag if partition in starts else None for partition in self._partitions]
+        self.unfinished = max(0, sum(filter(None, lags)) - (self.handled if self._releases_at_end else 0))
+        if None not in lags and not self.unfinished:
+            return True
+        self._consumer.heartbeat()
+        return quiet_s >= _LINGER_S and self._consumer.empty_rounds > 0
+
+    def _write(self, records: list[LockedRecord], text_of: RecordText) -> None:
+        """Acknowledge what arrives, also if the output fails or a record cannot be turned into text."""
+        waiting: deque[tuple[LockedRecord, ShareOutcome]] = deque()
+        arrived: list[tuple[LockedRecord, ShareOutcome]] = []
+        failure = None
+        for locked in records:
+            try:
+                data = text_of(locked)
+            except LogctlError as error:
+                failure = error
+                break
+            waiting.append((locked, ShareOutcome.REJECT if data is None else self._outcome))
+            self._output.add(data or b"")
+        due = Deadline(_FETCH_WORTH_S)
+        try:
+            while self._output.is_busy and not self.interrupts.pending:
+                self._output.advance()
+                arrived += [waiting.popleft() for _ in range(self._output.take_arrived())]
+                if due.expired:
+                    self._acknowledge(arrived)
+                    due.renew()
+                for failed in self._consumer.keep_alive():
+                    sentence = f"{partition_text(failed.partition)}: the locks were not renewed: {failed.error.message}"
+                    self._session.cluster.warn_operator(sentence)
+        finally:
+            self._acknowledge(arrived + [waiting.popleft() for _ in range(self._output.take_arrived())])
+        if failure is not None:
+            raise failure
+
+    def _acknowledge(self, arrived: list[tuple[LockedRecord, ShareOutcome]]) -> None:
+        """Empties `arrived`. Raises AccessDenied."""
+        outcomes, arrived[:] = arrived[:], []
+        self.handled += len(outcomes)
+        if self._releases_at_end:
+            outcomes = [(locked, outcome) for locked, outcome in outcomes if outcome is not ShareOutcome.RELEASE]
+        for failed in self._consumer.acknowledge(outcomes):
+            if isinstance(failed.error, DeadlineExceeded):
+                self._unknown += len(failed.offsets)
+            else:
+                self._refused += len(failed.offsets)
+            sentence = f"{_records_text(failed)}: written, but not acknowledged: {failed.error.message}"
+            if isinstance(failed.error, AccessDenied):
+                raise AccessDenied(sentence, failed.error.hint)
+            self._session.front_end.warn(sentence)
+
+    # -- where the group stands ----------------------------------------------------------------------------------------
+
+    def _start_offsets(self) -> dict[TopicPartition, StartOffset] | None:
+        """Returns None if the cluster does not report them."""
+        consumer, failures = self._consumer, dict[str, LogctlError]()
+        with suppress(LogctlError):
+            deadline = Deadline(self._session.timeout_s)
+            return fetch_start_offsets(consumer.coordinators, [consumer.group], failures, deadline).get(consumer.group)
+        return None
+
+    def _skipped_topics(self) -> list[str]:
+        """Returns the topics whose records the group passes over, because it begins to read them at their end."""
+        cluster, deadline = self._session.cluster, Deadline(self._session.timeout_s)
+        starts = self._start_offsets()
+        if starts is None or not (new := [partition for partition in self._partitions if partition not in starts]):
+            return []
+        try:
+            [setting] = describe_settings(cluster, Entity("group", self._consumer.group), deadline, [_START_SETTING])
+            held = ranges(cluster, new, False, deadline) if setting.value == "latest" else {}
+        except (LogctlError, ValueError):
+            return []
+        return sorted({topic for (topic, _), span in held.items() if span.end > span.first})
+
+    def _explain_start(self, topics: list[str]) -> None:
+        if topics:
+            group, options = quote(self._consumer.group), " ".join(f"--topic {topic}" for topic in topics)
+            output.note(
+                f"share group {self._consumer.group} is new in {', '.join(topics)}, and starts behind the last record"
+            )
+            output.note(
+                f"hint: for the older records, stop the members and run `logctl group reset {group} {options} "
+                f"--to-earliest`; before a group's first read, `logctl config set --group GROUP "
+                f"{_START_SETTING}=earliest` does the same"
+            )
+
+
+def _records_text(failed: FailedAcknowledgement) -> str:
+    first, last = failed.offsets[0], failed.offsets[-1]
+    offsets = f"offset {first}" if first == last else f"{len(failed.offsets)} records from offset {first} to {last}"
+    return f"{partition_text(failed.partition)}, {offsets}"
+
+
+def consume_shared(
+    session: Session, choice: ShareChoice, topics: Sequence[str], options: ConsumeOptions, printed: Printed
+) -> int | None:
+    """Run `record consume --share-group`, and return the exit code."""
+    decoding = printed.decoding
+    if choice.rejects_undecodable and decoding is None:
+        raise UsageError("--reject-undecodable has nothing to decode", "add --decode, --schema-file or --value-format")
+    reading = ShareReading(session, choice, topics, options)
+    prepare_in = None if decoding is None else decoding.applied_to(options).prepare_in
+
+    def text_of(locked: LockedRecord) -> bytes | None:
+        record = locked.record
+        if decoding is not None and prepare_in is not None:
+            record = prepare_in(locked.partition[0], record)
+            for warning in decoding.warnings(Delivered(*locked.partition, [record])):
+                output.warn(warning)
+        elif options.prepare is not None:
+            record = options.prepare(record)
+        if choice.rejects_undecodable and any(isinstance(data, Undecodable) for data in (record.key, record.value)):
+            return None
+        return printed.write(*locked.partition, [CountedRecord.of(record, locked.delivery_count)])
+
+    reading.run(text_of, printed.head)
+    if reading.interrupts.pending:
+        return Exit.INTERRUPTED
+    reading.check_acknowledged()
+    if decoding is not None:
+        decoding.finish()
+    if options.stop is not None and reading.handled != options.at_most:
+        _explain_end(reading, choice.group, options.at_most)
+    return None
+
+
+def _explain_end(reading: ShareReading, group: str, at_most: int | None) -> None:
+    if reading.unfinished:
+        output.note(
+            f"share group {group} has {counted(reading.unfinished, 'unfinished record')} that this member cannot "
+            "acquire now: add --follow to wait"
+        )
+    elif at_most is not None:
+        output.note(
+            f"read {counted(reading.handled, 'record')} of {at_most:,} requested: add --follow to wait for more"
+        )
