@@ -153,7 +153,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     74: ("DESCRIBE_CONFIGS:CLUSTER", ""),
     75: ("DESCRIBE:TOPIC", ""),
     76: ("READ:GROUP", "besides READ:GROUP, a group member needs DESCRIBE:TOPIC for each topic that it subscribes to"),
-    77: ("DESCRIBE:GROUP", ""),
+    77: ("DESCRIBE:GROUP", "besides DESCRIBE:GROUP, the user needs DESCRIBE:TOPIC for each of the group's topics"),
     78: ("READ:GROUP + READ:TOPIC", ""),
     79: ("READ:GROUP + READ:TOPIC", ""),
     80: ("ALTER:CLUSTER", ""),
@@ -164,6 +164,9 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     85: ("CLUSTER_ACTION:CLUSTER", "only brokers send WriteShareGroupState requests"),
     86: ("CLUSTER_ACTION:CLUSTER", "only brokers send DeleteShareGroupState requests"),
     87: ("CLUSTER_ACTION:CLUSTER", "only brokers send ReadShareGroupStateSummary requests"),
+    90: ("DESCRIBE:GROUP + DESCRIBE:TOPIC", ""),
+    91: ("READ:GROUP + READ:TOPIC", ""),
+    92: ("DELETE:GROUP + READ:TOPIC", ""),
     94: ("ALTER:CLUSTER", ""),
     20000: (
         "DESCRIBE:TOPIC",

@@ -39,6 +39,7 @@ from logctl.wire.errors import WireError
 if TYPE_CHECKING:
     from logctl.engine.broker.coordinators.runtime import CoordinatorRuntime
     from logctl.engine.broker.fetch_sessions import FetchSessions
+    from logctl.engine.broker.groups.share.state_changes import ShareStateChanges
     from logctl.engine.broker.metadata.broker_lifecycle import BrokerLifecycle
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.engine.broker.metadata.quorum_channel import Done, QuorumChannel, Transport
@@ -154,6 +155,12 @@ class Broker:
         from logctl.engine.broker.shares.state.client import ShareStateClient
 
         return ShareStateClient(self)
+
+    @cached_property
+    def share_state_changes(self) -> ShareStateChanges:
+        from logctl.engine.broker.groups.share.state_changes import ShareStateChanges
+
+        return ShareStateChanges(self)
 
     @cached_property
     def dead_letters(self) -> DeadLetterWriter:

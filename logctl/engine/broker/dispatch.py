@@ -84,6 +84,8 @@ SERVED: Final = (
     69,  # ConsumerGroupDescribe
     74,  # ListConfigResources
     75,  # DescribeTopicPartitions
+    76,  # ShareGroupHeartbeat
+    77,  # ShareGroupDescribe
     78,  # ShareFetch
     79,  # ShareAcknowledge
     80,  # AddRaftVoter
@@ -93,6 +95,9 @@ SERVED: Final = (
     85,  # WriteShareGroupState
     86,  # DeleteShareGroupState
     87,  # ReadShareGroupStateSummary
+    90,  # DescribeShareGroupOffsets
+    91,  # AlterShareGroupOffsets
+    92,  # DeleteShareGroupOffsets
     94,  # UnregisterController
     20000,  # DescribeCompaction
     20001,  # CompactPartitions

@@ -78,6 +78,7 @@ CLEANER_LANE: Final = "cleaner"
 SHARE_STATE_LANES: Final = tuple(f"share-state-{number}" for number in range(4))
 """Several connections, because a request names only one share group and waits for replication."""
 DEAD_LETTER_LANE: Final = "dead-letters"
+END_OFFSET_LANE: Final = "end-offsets"
 BROKER_LANES: Final = (
     VERIFICATION_LANE,
     MARKER_LANE,
@@ -85,6 +86,7 @@ BROKER_LANES: Final = (
     TIER_WRITE_LANE,
     CLEANER_LANE,
     *SHARE_STATE_LANES,
+    END_OFFSET_LANE,
     DEAD_LETTER_LANE,
 )
 """Beside replication, the connections that go to the inter-broker listener."""

@@ -42,6 +42,10 @@ def _reset(value: str) -> str | None:
     return "the value must be latest, earliest or by_duration:PnDTnHnMn.nS"
 
 
+def _dead_letter_topic(value: str) -> str | None:
+    return "the name must not start with __, which marks internal topics" if value.startswith("__") else None
+
+
 _TABLE: Final = (
     config(
         "consumer.assignment.interval.ms", "int", "1000", at_least(0), "group.consumer.assignment.interval.ms",
@@ -61,15 +65,15 @@ _TABLE: Final = (
     ),
     config(
         "errors.deadletterqueue.copy.record.enable", "bool", "false", anything, "",
-        "Write whole records to the dead-letter queue of this share group, not only their topic, partition and offset.",
+        "* Write whole records to this share group's dead-letter queue, not only their topic, partition and offset.",
     ),
     config(
-        "errors.deadletterqueue.topic.name", "string", "", anything, "",
-        "Topic that is the dead-letter queue of this share group; empty for none.",
+        "errors.deadletterqueue.topic.name", "string", "", _dead_letter_topic, "",
+        "* Topic that is the dead-letter queue of this share group; empty for none.",
     ),
     config(
         "share.assignment.interval.ms", "int", "1000", at_least(0), "group.share.assignment.interval.ms",
-        "Shortest time between two partition assignments of this share group.",
+        "* Shortest time between two partition assignments of this share group.",
     ),
     config(
         "share.assignor.offload.enable", "bool", "true", anything, "group.share.assignor.offload.enable",
@@ -77,35 +81,35 @@ _TABLE: Final = (
     ),
     config(
         "share.auto.offset.reset", "string", "latest", _reset, "",
-        "Where this share group starts to read: latest, earliest or by_duration.",
+        "* Where this share group starts to read: latest, earliest or by_duration.",
     ),
     config(
         "share.delivery.count.limit", "int", "5", at_least(2), "group.share.delivery.count.limit",
-        "Maximum delivery attempts for a record in this share group.",
+        "* Maximum delivery attempts for a record in this share group.",
     ),
     config(
         "share.heartbeat.interval.ms", "int", "5000", at_least(1), "group.share.heartbeat.interval.ms",
-        "How often members of this share group send heartbeats.",
+        "* How often members of this share group send heartbeats.",
     ),
     config(
         "share.isolation.level", "string", "read_uncommitted", one_of("read_committed", "read_uncommitted"), "",
-        "Whether this share group sees records of open or aborted transactions.",
+        "* Whether this share group sees records of open or aborted transactions.",
     ),
     config(
         "share.partition.max.record.locks", "int", "2000", at_least(100), "group.share.partition.max.record.locks",
-        "Maximum number of records of one partition that this share group may have in flight.",
+        "* Maximum number of records of one partition that this share group may have in flight.",
     ),
     config(
         "share.record.lock.duration.ms", "int", "30000", at_least(1000), "group.share.record.lock.duration.ms",
-        "How long a member of this share group may hold the lock on an acquired record.",
+        "* How long a member of this share group may hold the lock on an acquired record.",
     ),
     config(
         "share.renew.acknowledge.enable", "bool", "true", anything, "",
-        "Whether members of this share group may renew the lock on an acquired record.",
+        "* Whether members of this share group may renew the lock on an acquired record.",
     ),
     config(
         "share.session.timeout.ms", "int", "45000", at_least(1), "group.share.session.timeout.ms",
-        "A member of this share group that sends no heartbeat for this long is removed.",
+        "* A member of this share group that sends no heartbeat for this long is removed.",
     ),
     config(
         "streams.acceptable.recovery.lag", "long", "10000", at_least(0), "group.streams.acceptable.recovery.lag",

@@ -88,6 +88,18 @@ def _configs(kind: int, name: str, **more: Any) -> dict[str, Any]:
     return {"resources": [{"resource_type": kind, "resource_name": name, **more}]}
 
 
+def _group_and_topic(on_group: str, on_topic: str, api: str, version: int, body: Any) -> list[PermissionCase]:
+    group, topic = f"{on_group} GROUP billing", f"{on_topic} TOPIC orders"
+    return [
+        PermissionCase(group, GROUP, api, version, body, (topic,)),
+        PermissionCase(topic, TOPIC, api, version, body, (group,)),
+    ]
+
+
+def _share_offsets(partitions: list[Any]) -> dict[str, Any]:
+    return {**_GROUP, "topics": [{"topic_name": "orders", "partitions": partitions}]}
+
+
 def _cluster(right: str, api: str, version: int, /, **body: Any) -> PermissionCase:
     return PermissionCase(f"{right} CLUSTER kafka-cluster", CLUSTER, api, version, body)
 
@@ -331,6 +343,11 @@ CASES: Final = (
         0,
         {"topics": [{"name": "orders"}], "response_partition_limit": 9},
     ),
+    *_group_and_topic("READ", "DESCRIBE", "ShareGroupHeartbeat", 1, {**_MEMBER, "subscribed_topic_names": ["orders"]}),
+    PermissionCase("DESCRIBE GROUP billing", GROUP, "ShareGroupDescribe", 1, {"group_ids": ["billing"]}),
+    *_group_and_topic("DESCRIBE", "DESCRIBE", "DescribeShareGroupOffsets", 1, {"groups": [_share_offsets([0])]}),
+    *_group_and_topic("READ", "READ", "AlterShareGroupOffsets", 0, _share_offsets([{"partition_index": 0}])),
+    *_group_and_topic("DELETE", "READ", "DeleteShareGroupOffsets", 0, {**_GROUP, "topics": [{"topic_name": "orders"}]}),
     _cluster("ALTER", "AddRaftVoter", 0, voter_id=9),
     _cluster("ALTER", "RemoveRaftVoter", 0, voter_id=9),
     _cluster("ALTER", "UnregisterController", 0, controller_id=9),

@@ -79,13 +79,14 @@ def _consumer_member(group: ConsumerGroup, member: ConsumerGroupMember, names: M
         client_host=member.client_host,
         subscribed_topic_names=list(member.topics),
         subscribed_topic_regex=member.regex,
-        assignment=_partitions(member.held, names),
-        target_assignment=_partitions(group.target_of(member.member_id), names),
+        assignment=described_partitions(member.held, names),
+        target_assignment=described_partitions(group.target_of(member.member_id), names),
         member_type=CONSUMER_MEMBER if member.classic is None else CLASSIC_MEMBER,
     )
 
 
-def _partitions(held: Target, names: Mapping[bytes, str]) -> Assignment:
+def described_partitions(held: Target, names: Mapping[bytes, str]) -> Assignment:
+    """The partitions with the names of their topics; deleted topics are left out."""
     return Assignment(
         [
             TopicPartitions(topic_id, names[topic_id], sorted(parts))

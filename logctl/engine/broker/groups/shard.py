@@ -349,6 +349,10 @@ class Shard:
 
 def _rules_type(kind: str) -> type[EpochGroupRules[Any]]:
     """The rules of a kind of group. The imports are late, so that a node without such groups does without them."""
+    if kind == "share":
+        from logctl.engine.broker.groups.share.rules import ShareGroupRules
+
+        return ShareGroupRules
     raise KeyError(kind)
 
 

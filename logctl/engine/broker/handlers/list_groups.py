@@ -1,8 +1,8 @@
 """ListGroups (16), versions 0 to 5: the groups that this node coordinates.
 
-Version 4 filters by state, version 5 by type (classic, consumer), both without regard to case; an unknown word matches
-nothing. Groups that the sender may not describe are left out. While a partition is loading the list would be
-incomplete: COORDINATOR_LOAD_IN_PROGRESS.
+Version 4 filters by state, version 5 by type (classic, consumer, share, streams), both without regard to case; an
+unknown word matches nothing. Groups that the sender may not describe are left out. While a partition is loading the
+list would be incomplete: COORDINATOR_LOAD_IN_PROGRESS.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ VERSIONS = (0, 5)
 
 
 def handle(broker: Broker, request: Request[ListGroupsRequest], now_ms: int) -> Answer:
-    states = {state.lower() for state in request.body.states_filter}
+    states = {state.strip().lower() for state in request.body.states_filter}
     types = {kind.lower() for kind in request.body.types_filter}
     sees_all = broker.shows(request, AclResource.CLUSTER, CLUSTER_NAME)
 
