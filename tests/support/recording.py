@@ -3,7 +3,8 @@
     pytest --record-apache FILE       asks Apache Kafka, and replaces the recording of that test file
 
 An answer is found by a digest of the question and of Apache Kafka's version: a changed or new question has no answer,
-and its test fails. A recording has one JSON document a line, and is compressed if its name ends with `.xz`.
+and its test fails. A recording has a JSON document for each answer, and is compressed if its name ends with `.xz`. A
+document has one line; if the name ends with `.txt`, each item of a list has a line, for people to read.
 """
 
 from __future__ import annotations
@@ -34,11 +35,12 @@ class Recording:
         self._path = path
         self._open = lzma.open if path.suffix == ".xz" else open
         self._setup = json.dumps([apache.VERSION, setup]).encode()
+        self._indent = 0 if path.suffix == ".txt" else None
         self._new_lines: list[str] = []
         self._answers: defaultdict[str, deque[Any]] = defaultdict(deque)
         if not is_live:
             with self._open(path, "rt", encoding="utf-8") as file:
-                for key, answer in map(json.loads, file):
+                for key, answer in _documents(file.read()):
                     self._answers[key].append(answer)
 
     def answer(self, question: Question, ask: Callable[[], Any]) -> Any:
@@ -50,7 +52,8 @@ class Recording:
         keys = [f"{label} {hashlib.sha256(self._setup + data).hexdigest()[:12]}" for label, data in questions]
         if not self.is_live:
             return [self._recorded(key) for key in keys]
-        lines = [json.dumps(row, ensure_ascii=False, separators=(",", ":")) for row in zip(keys, ask(), strict=True)]
+        rows = zip(keys, ask(), strict=True)
+        lines = [json.dumps(row, ensure_ascii=False, separators=(",", ":"), indent=self._indent) for row in rows]
         self._new_lines += lines
         return [json.loads(line)[1] for line in lines]
 
@@ -62,6 +65,14 @@ class Recording:
     def save(self) -> None:
         with self._open(self._path, "wt", encoding="utf-8") as file:
             file.writelines(f"{line}\n" for line in self._new_lines)
+
+
+def _documents(text: str) -> Iterator[Any]:
+    decoder, position = json.JSONDecoder(), 0
+    while position < len(text):
+        document, end = decoder.raw_decode(text, position)
+        position = end + 1
+        yield document
 
 
 @contextmanager

@@ -1,0 +1,94 @@
+"""Seeded random histories of three members on one share partition."""
+
+from __future__ import annotations
+
+from random import Random
+
+from support.histories.script import History, Script
+from support.histories.share_client import ShareMember, describe_offsets, ranges, span, started_group, stored_state
+
+_STEPS = 60
+_TYPES = ("accept", "accept", "release", "release", "release", "reject", "renew", "gap")
+
+
+def random_history(seed: int) -> History:
+    return lambda script: _RandomHistory(script, Random(seed)).run()
+
+
+class _RandomHistory:
+    def __init__(self, script: Script, random: Random) -> None:
+        self._script, self._random = script, random
+        configs = {
+            "share.delivery.count.limit": str(random.choice([2, 3, 5])),
+            "share.partition.max.record.locks": "100",
+        }
+        script.note("configs", [*configs.values()])
+        self._members = started_group(script, "abc", configs)
+        self._held: dict[ShareMember, set[int]] = {member: set() for member in self._members}
+        self._largest_batch = random.choice([3, 8, 40])
+        self._log_start = self._log_end = 0
+
+    def run(self) -> None:
+        steps = {
+            self._fetch: 8,
+            self._acknowledge: 8,
+            self._produce: 3,
+            self._guess: 1,
+            self._close: 1,
+            self._trim: 0.4,
+        }
+        for step in [self._produce, *self._random.choices([*steps], [*steps.values()], k=_STEPS)]:
+            step(self._random.choice(self._members))
+        for member in self._members:
+            self._close(member)
+        member = self._members[0]
+        for _ in range(2):  # the first fetch after a trim may only move the start offset
+            while member.fetch():
+                member.finish("accept")
+        stored_state(self._script)
+        describe_offsets(self._script)
+
+    def _produce(self, _: ShareMember) -> None:
+        sizes = [self._random.randint(1, self._largest_batch) for _ in range(self._random.randint(1, 4))]
+        self._script.produce(*sizes)
+        self._log_end += sum(sizes)
+
+    def _fetch(self, member: ShareMember) -> None:
+        choose = self._random.choice
+        fields = {"max_records": choose([1, 3, 10, 500]), "batch_size": choose([2, 10, 500])}
+        self._held[member] |= member.fetch(**fields, share_acquire_mode=choose([0, 1])).keys()
+
+    def _acknowledge(self, member: ShareMember) -> None:
+        """Acknowledge all or a part of each run of records that the member holds."""
+        random, acknowledgements = self._random, []
+        for first, last, _ in ranges(dict.fromkeys(self._held[member])):
+            if random.random() < 0.4:
+                first, last = sorted([random.randint(first, last), random.randint(first, last)])
+            types = random.choices(_TYPES, k=last - first + 1 if last - first < 6 and random.random() < 0.4 else 1)
+            acknowledgements.append(f"{span(first, last)} {','.join(types)}")
+            kinds = zip(range(first, last + 1), types * (last - first + 1), strict=False)
+            self._held[member] -= {offset for offset, kind in kinds if kind != "renew"}
+        if acknowledgements:
+            member.acknowledge(*acknowledgements)
+        else:
+            self._fetch(member)
+
+    def _guess(self, member: ShareMember) -> None:
+        """Acknowledge a record that the member does not hold."""
+        offset = self._random.randint(0, self._log_end)
+        if offset not in self._held[member]:
+            member.acknowledge(f"{offset} accept")
+
+    def _close(self, member: ShareMember) -> None:
+        if member.session_epoch:
+            member.close()
+            self._held[member].clear()
+            self._fetch_nothing(member)
+
+    def _fetch_nothing(self, member: ShareMember) -> None:
+        with self._script.unrecorded():
+            member.fetch(max_records=0, max_wait_ms=0)
+
+    def _trim(self, _: ShareMember) -> None:
+        self._log_start = self._random.randint(self._log_start, (self._log_start + self._log_end) // 2)
+        self._script.trim(self._log_start)
