@@ -164,9 +164,15 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     85: ("CLUSTER_ACTION:CLUSTER", "only brokers send WriteShareGroupState requests"),
     86: ("CLUSTER_ACTION:CLUSTER", "only brokers send DeleteShareGroupState requests"),
     87: ("CLUSTER_ACTION:CLUSTER", "only brokers send ReadShareGroupStateSummary requests"),
+    88: (
+        "READ:GROUP",
+        "besides READ:GROUP, a member needs DESCRIBE:TOPIC for its topology, and CREATE for missing internal topics",
+    ),
+    89: ("DESCRIBE:GROUP", "besides DESCRIBE:GROUP, the user needs DESCRIBE:TOPIC for each topic of the topology"),
     90: ("DESCRIBE:GROUP + DESCRIBE:TOPIC", ""),
     91: ("READ:GROUP + READ:TOPIC", ""),
     92: ("DELETE:GROUP + READ:TOPIC", ""),
+    93: ("READ:GROUP", ""),
     94: ("ALTER:CLUSTER", ""),
     20000: (
         "DESCRIBE:TOPIC",

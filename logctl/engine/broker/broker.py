@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.coordinators.runtime import CoordinatorRuntime
     from logctl.engine.broker.fetch_sessions import FetchSessions
     from logctl.engine.broker.groups.share.state_changes import ShareStateChanges
+    from logctl.engine.broker.groups.streams.topic_creation import InternalTopicCreator
     from logctl.engine.broker.metadata.broker_lifecycle import BrokerLifecycle
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.engine.broker.metadata.quorum_channel import Done, QuorumChannel, Transport
@@ -161,6 +162,12 @@ class Broker:
         from logctl.engine.broker.groups.share.state_changes import ShareStateChanges
 
         return ShareStateChanges(self)
+
+    @cached_property
+    def streams_topics(self) -> InternalTopicCreator:
+        from logctl.engine.broker.groups.streams.topic_creation import InternalTopicCreator
+
+        return InternalTopicCreator(self)
 
     @cached_property
     def dead_letters(self) -> DeadLetterWriter:

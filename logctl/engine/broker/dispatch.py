@@ -95,9 +95,12 @@ SERVED: Final = (
     85,  # WriteShareGroupState
     86,  # DeleteShareGroupState
     87,  # ReadShareGroupStateSummary
+    88,  # StreamsGroupHeartbeat
+    89,  # StreamsGroupDescribe
     90,  # DescribeShareGroupOffsets
     91,  # AlterShareGroupOffsets
     92,  # DeleteShareGroupOffsets
+    93,  # StreamsGroupTopologyDescriptionUpdate
     94,  # UnregisterController
     20000,  # DescribeCompaction
     20001,  # CompactPartitions

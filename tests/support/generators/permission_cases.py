@@ -65,6 +65,12 @@ _GROUP = {"group_id": "billing"}
 _MEMBER = {**_GROUP, "member_id": "m"}
 _JOIN = {**_GROUP, "protocol_type": "consumer", "protocols": [{"name": "range", "metadata": b""}]}
 _BEAT = {**_MEMBER, "member_epoch": 0, "rebalance_timeout_ms": 1000, "topic_partitions": []}
+_STREAMS_JOIN = {
+    **_MEMBER,
+    "rebalance_timeout_ms": 1000,
+    "topology": {"subtopologies": [{"subtopology_id": "0", "source_topics": ["orders"]}]},
+    **{f"{role}_tasks": [] for role in ("active", "standby", "warmup")},
+}
 _LEDGER = {"transactional_id": "ledger", "producer_id": 77}
 _ADDED = {
     "v3_and_below_transactional_id": "ledger",
@@ -348,6 +354,9 @@ CASES: Final = (
     *_group_and_topic("DESCRIBE", "DESCRIBE", "DescribeShareGroupOffsets", 1, {"groups": [_share_offsets([0])]}),
     *_group_and_topic("READ", "READ", "AlterShareGroupOffsets", 0, _share_offsets([{"partition_index": 0}])),
     *_group_and_topic("DELETE", "READ", "DeleteShareGroupOffsets", 0, {**_GROUP, "topics": [{"topic_name": "orders"}]}),
+    *_group_and_topic("READ", "DESCRIBE", "StreamsGroupHeartbeat", 1, _STREAMS_JOIN),
+    PermissionCase("DESCRIBE GROUP billing", GROUP, "StreamsGroupDescribe", 1, {"group_ids": ["billing"]}),
+    PermissionCase("READ GROUP billing", GROUP, "StreamsGroupTopologyDescriptionUpdate", 0, _MEMBER),
     _cluster("ALTER", "AddRaftVoter", 0, voter_id=9),
     _cluster("ALTER", "RemoveRaftVoter", 0, voter_id=9),
     _cluster("ALTER", "UnregisterController", 0, controller_id=9),

@@ -22,6 +22,7 @@ LEGACY_OFFSET: Final = 0
 KIND_OF_RECORD: Final = {
     **dict.fromkeys((3, 4, 5, 6, 7, 8, 16), "consumer"),
     **dict.fromkeys(range(10, 16), "share"),
+    **dict.fromkeys((17, 19, 20, 21, 22, 23), "streams"),
 }
 """The kind of group that each type of record belongs to; `shard._rules_type` names the rules of each kind."""
 SERVED: Final = frozenset({LEGACY_OFFSET, 1, 2, *KIND_OF_RECORD})

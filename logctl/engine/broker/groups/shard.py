@@ -353,7 +353,9 @@ def _rules_type(kind: str) -> type[EpochGroupRules[Any]]:
         from logctl.engine.broker.groups.share.rules import ShareGroupRules
 
         return ShareGroupRules
-    raise KeyError(kind)
+    from logctl.engine.broker.groups.streams.heartbeat import StreamsRules
+
+    return StreamsRules
 
 
 def difference(live: Shard, loaded: Shard) -> list[str]:

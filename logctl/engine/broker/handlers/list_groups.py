@@ -1,8 +1,9 @@
 """ListGroups (16), versions 0 to 5: the groups that this node coordinates.
 
 Version 4 filters by state, version 5 by type (classic, consumer, share, streams), both without regard to case; an
-unknown word matches nothing. Groups that the sender may not describe are left out. While a partition is loading the
-list would be incomplete: COORDINATOR_LOAD_IN_PROGRESS.
+unknown word matches nothing. As in Apache Kafka, the filter for the state NotReady is `not_ready`. Groups that the
+sender may not describe are left out. While a partition is loading the list would be incomplete:
+COORDINATOR_LOAD_IN_PROGRESS.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ def handle(broker: Broker, request: Request[ListGroupsRequest], now_ms: int) -> 
 
     def fits(group: ListedGroup) -> bool:
         return (
-            (not states or group.group_state.lower() in states)
+            (not states or group.group_state.replace("NotReady", "not_ready").lower() in states)
             and (not types or group.group_type in types)
             and (sees_all or broker.shows(request, AclResource.GROUP, group.group_id))
         )
