@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 
 from support.clients.dump_log import SMALL_FILES, dump, dump_directory
 from support.clusters.node import running_node
+from support.fakes.share_state_node import ACKNOWLEDGED, ShareStateNode
 from support.generators.logs import NOW, append, batch, end_transaction, numbered, real_log
 from support.generators.sample_workload import CLASSIC, MODERN, live_through
 
 from logctl.engine.log.log import Log, LogConfig
 from logctl.wire.compression import NAMES
+from logctl.wire.primitives import uuid_text
 
 CONFIG = LogConfig(segment_bytes=12_000, index_interval_bytes=500)
 LOG_FILES = {".log", *SMALL_FILES}
@@ -101,3 +104,24 @@ def test_a_whole_directory_of_our_node(tmp_path: Path) -> None:
     assert "SnapshotFooter" in said["__cluster_metadata"]
     assert "| offset: 999 " in said[""]
     assert said.keys() >= {".index", ".timeindex", ".snapshot"}
+
+
+def test_the_records_of_the_share_coordinator(tmp_path: Path) -> None:
+    node = ShareStateNode(tmp_path, share_coordinator_snapshot_update_records_per_snapshot="1")
+    node.call("initialize", 1, 0)
+    node.write(3, (5, 6, ACKNOWLEDGED, 2))
+    node.write(4, (7, 7, ACKNOWLEDGED, 2))
+    node.call("delete")
+    text = dump(Path(node.state_log.path).glob("*.log"), "--share-group-state-decoder")
+    records = re.findall(r"key: (\{.*\}) payload: (.*)", text)
+    assert [json.loads(key)["type"] for key, _ in records] == ["0", "1", "0", "0"]
+    assert json.loads(records[0][0])["data"] == {
+        "groupId": "jobs",
+        "topicId": uuid_text(node.key.topic_id),
+        "partition": 0,
+    }
+    update, snapshot = (json.loads(value)["data"] for _, value in records[1:3])
+    batch = {"firstOffset": 5, "lastOffset": 6, "deliveryState": 2, "deliveryCount": 2}
+    assert (update["startOffset"], update["deliveryCompleteCount"], update["stateBatches"]) == (3, 0, [batch])
+    assert (snapshot["snapshotEpoch"], snapshot["stateBatches"]) == (1, [batch | {"lastOffset": 7}])
+    assert records[3][1] == "<DELETE>"
