@@ -189,6 +189,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     20006: ("CLUSTER_ACTION:CLUSTER", ""),
     20007: ("CLUSTER_ACTION:CLUSTER", ""),
     20008: ("DESCRIBE:CLUSTER", ""),
+    20009: ("DESCRIBE:GROUP", "the response omits the topics that the user may not describe"),
 }
 
 

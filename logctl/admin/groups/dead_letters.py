@@ -1,4 +1,4 @@
-"""Checks that the dead-letter topics of share groups can take records. Apache Kafka drops the records otherwise."""
+"""Checks that the dead-letter topics of share groups can take records. Brokers drop the records otherwise."""
 
 from __future__ import annotations
 
@@ -7,10 +7,13 @@ from contextlib import suppress
 from typing import Final, Literal, NamedTuple
 
 from logctl.client.admin.configs import Entity, describe_each, group_values, topic_configs
+from logctl.client.capabilities import versions_request
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
+FEATURE: Final = "share.version"
+FEATURE_LEVEL: Final = 2
 TOPIC_SETTING: Final = "errors.deadletterqueue.topic.name"
 ENABLE_SETTING: Final = "errors.deadletterqueue.group.enable"
 PREFIX_SETTING: Final = "errors.deadletterqueue.topic.name.prefix"
@@ -21,15 +24,18 @@ class DeadLetterTopic(NamedTuple):
     """`fault`: None if the topic takes records. `prefix`: what brokers require of the topic's name."""
 
     name: str
-    fault: Literal["missing", "not-enabled", "wrong-prefix"] | None
+    fault: Literal["missing", "not-enabled", "wrong-prefix", "feature-off"] | None
     prefix: str = ""
 
 
 def dead_letter_topics(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, DeadLetterTopic]:
-    """Return the dead-letter topic of each share group that has one, with at most three requests. Groups and topics
+    """Return the dead-letter topic of each share group that has one, with at most four requests. Groups and topics
     whose settings cannot be read are left out."""
     with suppress(LogctlError):
         if topics := group_values(cluster, groups, TOPIC_SETTING, deadline):
+            features = cluster.ask(versions_request(), deadline).finalized_features
+            if not any(feature.name == FEATURE and feature.max_version_level >= FEATURE_LEVEL for feature in features):
+                return {group: DeadLetterTopic(topic, "feature-off") for group, topic in topics.items()}
             entries, refused = topic_configs(cluster, set(topics.values()), deadline, [ENABLE_SETTING])
             enabled = {topic: any(entry.value == "true" for entry in entries[topic]) for topic in entries}
             broker = _broker_values(cluster, deadline)

@@ -183,7 +183,7 @@ def lag_of_groups(
     wanted = _wanted(positions, readers)
     learnt.topics(wanted)
     statuses = read_statuses(cluster, groups, deadline)
-    windows = share_windows(cluster, [name for name in positions if groups[name].kind == SHARE], deadline)
+    windows = share_windows(cluster, (groups[name] for name in positions), deadline)
     ends = edges(cluster, wanted, deadline)
     failures.update(ends.failures)
     lags = [

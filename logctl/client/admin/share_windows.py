@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Iterable
 from typing import Any, Final, Literal, NamedTuple
 
+from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -47,17 +48,18 @@ class ReportedWindow(NamedTuple):
 WindowsByGroup = dict[str, dict[TopicPartition, ReportedWindow]]
 
 
-def share_windows(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> WindowsByGroup:
-    """Return the windows of these share groups, with one request to each broker.
+def share_windows(cluster: Cluster, groups: Iterable[Group], deadline: Deadline) -> WindowsByGroup:
+    """Return the windows of the share groups among these that have members, with one request to each broker.
 
-    A partition is missing if no member has fetched from its present leader, or if the leader lacks the API, refuses or
+    A partition is missing if no member has it in a share session, or if the leader lacks the API, refuses or
     is silent. None of this is a failure: the lag is known without the window.
     """
-    if not groups:
+    names = [group.name for group in groups if group.kind == SHARE and group.members]
+    if not names:
         return {}
     from logctl.wire.messages.describe_share_windows import DescribeShareWindowsRequest
 
-    requests = dict.fromkeys(cluster.brokers, DescribeShareWindowsRequest(list(groups)))
+    requests = dict.fromkeys(cluster.brokers, DescribeShareWindowsRequest(names))
     windows: WindowsByGroup = {}
     for response in cluster.scatter(requests, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))).answers.values():
         for group in response.groups:

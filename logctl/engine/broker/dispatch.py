@@ -111,6 +111,7 @@ SERVED: Final = (
     20006,  # DescribeReplicatedOffset
     20007,  # CheckReplica
     20008,  # DescribeBuild
+    20009,  # DescribeShareWindows
 )
 
 SERVED_BY_CONTROLLER: Final = (

@@ -20,7 +20,7 @@ import kafka
 import pytest
 from confluent_kafka import Consumer, Producer
 from support.clients.committed import Committed
-from support.clients.live_groups import dead_member, share_member, streams_member
+from support.clients.live_groups import dead_member, share_member
 from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
 from support.waiting import wait_until
@@ -114,7 +114,7 @@ def test_a_group_is_listed_described_and_its_members_told(logctl: Logctl, group:
         ]  # fmt: skip
 
 
-@only("apache", "apache3")
+@only("ours", "apache", "apache3")
 def test_share_groups_begin_somewhere_and_can_be_moved(
     cluster: MatrixCluster, logctl: Logctl, group: Group, fresh: Fresh
 ) -> None:
@@ -133,23 +133,6 @@ def test_share_groups_begin_somewhere_and_can_be_moved(
     logctl("group", "delete-offsets", name, "--topic", group.topic, "-y")
     logctl("group", "delete", name, "-y")
     assert logctl("group", "list", name, "-o", "name").out == ""
-
-
-@only("apache", "apache3")
-def test_streams_groups_are_told_by_what_their_tasks_read(
-    cluster: MatrixCluster, logctl: Logctl, group: Group, fresh: Fresh
-) -> None:
-    name = fresh("streaming")
-    with streams_member(cluster.bootstrap, name, group.topic) as ready:
-        wait_until(ready, "the member to get its tasks")
-        [described] = logctl("group", "describe", name, "-o", "json").json["groups"]
-        assert described["type"] == "streams"
-        assert described["members"][0]["target"] == {group.topic: [0, 1]}
-
-
-@only("ours")
-def test_a_type_that_a_cluster_does_not_have_is_simply_not_there(logctl: Logctl, group: Group) -> None:
-    assert logctl("group", "list", group.name, "--type", "share").out.split() == ["NAME", "TYPE", "STATE"]
 
 
 # -- lag ---------------------------------------------------------------------------------------------------------------

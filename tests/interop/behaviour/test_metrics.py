@@ -9,9 +9,8 @@ from contextlib import closing
 import pytest
 from confluent_kafka import Consumer, Producer
 from support.clients.committed import Committed
-from support.clients.live_groups import share_member
 from support.clients.scrape import Scrape
-from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS3, MatrixCluster, only
+from support.clusters.engine_matrix import ONE_NODE, OURS3, MatrixCluster, only
 from support.command_runner import CommandResult
 from support.waiting import wait_until
 
@@ -161,12 +160,6 @@ def test_a_group_without_commits_has_members_and_no_lag_and_names_stay_text(orde
     wait_until(lambda: orders.lag()["state"] == "Empty", "the member to leave")
     orders.commit({0: 0})
     assert orders.show("--skip", "health,sizes").value("kafka_consumergroup_lag", consumergroup=orders.group) == 0
-
-
-@only(APACHE)
-def test_a_share_group_is_exported(orders: Orders) -> None:
-    with share_member(orders.cluster.bootstrap, orders.group, orders.topic):
-        assert orders.show("--skip", "health").value("logctl_consumergroup_state", type="share") == 1
 
 
 @ONE_NODE

@@ -82,7 +82,7 @@ def read_commits(cluster: Cluster, names: NameFilter, deadline: Deadline) -> Gro
     groups = described.groups
     offsets = positions_of(coordinators, groups, failures, deadline)
     shares = [name for name in offsets if groups[name].kind == SHARE]
-    windows, statuses = share_windows(cluster, shares, deadline), read_statuses(cluster, groups, deadline)
+    windows, statuses = share_windows(cluster, groups.values(), deadline), read_statuses(cluster, groups, deadline)
     return GroupCommits(groups, offsets, failures, windows, dead_letter_topics(cluster, shares, deadline), statuses)
 
 

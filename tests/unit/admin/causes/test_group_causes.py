@@ -151,6 +151,7 @@ def test_a_share_group_has_its_own_causes_and_is_never_to_be_reset(group, kind, 
         ("missing", [["topic create dlq.jobs --config errors.deadletterqueue.group.enable=true"]]),
         ("not-enabled", [["config set errors.deadletterqueue.group.enable=true --topic dlq.jobs"]]),
         ("wrong-prefix", [[]]),
+        ("feature-off", [[]]),
     ],
 )
 def test_a_dead_letter_topic_that_takes_no_records_is_a_cause(fault, expected):

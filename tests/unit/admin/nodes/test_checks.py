@@ -260,6 +260,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ),
     (
         "group-coordinators",
+        changed(topics={"__share_group_state": topic(partition(isr=(1,)))}, min_isr={"__share_group_state": 2}),
+        "critical",
+        "topic __share_group_state",
+        "1 partition cannot be written (some share groups cannot acknowledge records): 0",
+    ),
+    (
+        "group-coordinators",
         changed(coordinator_faults={CoordinatorFault(2): [0, 7]}),
         "critical",
         "topic __consumer_offsets",

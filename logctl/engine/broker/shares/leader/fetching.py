@@ -167,10 +167,15 @@ class ShareFetching:
                 ranges = [AcquiredRecords(*delivery) for delivery in deliveries]
                 self._results[name] = PartitionData(name[1], records=records, acquired_records=ranges)
                 self._sent_bytes += records.length
+                partition = self._partitions[name]
                 for first, last, count in deliveries:
-                    missing -= last - first + 1
-                    totals.delivered += last - first + 1
-                    totals.redelivered += last - first + 1 if count > 1 else 0
+                    size = last - first + 1
+                    missing -= size
+                    totals.delivered += size
+                    partition.deliveries += size
+                    if count > 1:
+                        totals.redelivered += size
+                        partition.redeliveries += size
 
     def _note(self, name: PartitionId, problem: ReadPending | WireError | DiskFault) -> None:
         partition = self._partitions[name]

@@ -77,6 +77,8 @@ class SharePartition(WatchKey):
         self.timer_ms: int | None = None
         self.reads_under_way = 0
         """Of the stored state. No record is acquired meanwhile."""
+        self.deliveries = self.redeliveries = 0
+        """Counts of records, for operators."""
         self._leader = leader
         self._broker = leader.broker
         self._state_epoch = 0

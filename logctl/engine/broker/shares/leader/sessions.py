@@ -6,6 +6,7 @@ connection on which it was opened.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 from logctl.wire import errors
@@ -43,6 +44,9 @@ class ShareSessions:
 
     def __len__(self) -> int:
         return len(self._by_member)
+
+    def __iter__(self) -> Iterator[ShareSession]:
+        return iter(self._by_member.values())
 
     def open(self, group_id: str, member_id: str, connection_id: int, limit: int) -> ShareSession | None:
         """A new session, in place of the member's earlier one, whose locks stay. None: `limit` is reached."""

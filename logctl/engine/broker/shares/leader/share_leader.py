@@ -72,6 +72,15 @@ class ShareLeader:
         partition = self.partitions.get(key)
         return None if partition is None or partition.window is None else partition.window.snapshot()
 
+    def windows_in_use(self) -> dict[str, list[tuple[SharePartition, WindowSnapshot]]]:
+        """The windows of the partitions that are in a share session, by group."""
+        keys = {SharePartitionKey(session.group_id, *name) for session in self.sessions for name in session.partitions}
+        windows: dict[str, list[tuple[SharePartition, WindowSnapshot]]] = {}
+        for key in sorted(keys):
+            if (window := self.snapshot(key)) is not None and not self.partitions[key].reads_under_way:
+                windows.setdefault(key.group_id, []).append((self.partitions[key], window))
+        return windows
+
     def rules_of(self, group_id: str) -> DeliveryRules:
         settings = self.broker.groups.share_settings(group_id)
         has_dead_letters = bool(settings.dead_letter_topic) and self.broker.dead_letters.is_enabled(group_id)

@@ -1,0 +1,103 @@
+"""What operators see of share groups and streams groups, and how they change them, on both engines."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from support.clients.live_groups import streams_member
+from support.clients.scrape import Scrape
+from support.clients.share_worker import RELEASE, share_worker
+from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, OURS3, MatrixCluster, only
+from support.command_runner import CommandResult, run_command
+from support.waiting import wait_until
+
+Logctl = Callable[..., CommandResult]
+Fresh = Callable[[str], str]
+
+
+def queue(logctl: Logctl, fresh: Fresh, *settings: str) -> str:
+    """Return the name of a topic with 300 records, and of its share group, whose window holds 100."""
+    name = fresh("jobs")
+    logctl("topic", "create", name, "--partitions", "1")
+    logctl("record", "produce", name, stdin=b"job\n" * 300)
+    window = "share.partition.max.record.locks=100"
+    logctl("config", "set", "--group", name, "share.auto.offset.reset=earliest", window, *settings, "-y")
+    return name
+
+
+def lag(logctl: Logctl, name: str) -> Any:
+    return logctl("group", "lag", name, "-o", "json").json["groups"][0]
+
+
+def causes(cluster: MatrixCluster, name: str) -> dict[str, Any]:
+    """The exit code depends on what other tests have left in the cluster."""
+    found = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["causes"]
+    return {cause["kind"]: cause for cause in found if cause["subject"] == f"group {name}"}
+
+
+def metrics(logctl: Logctl, name: str) -> Scrape:
+    return Scrape(logctl("metrics", "show", "--group-filter", f"^{name}$", "--skip", "health,sizes").out)
+
+
+@only(OURS, OURS3, APACHE)
+def test_one_record_holds_the_window(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name = queue(logctl, fresh, "share.record.lock.duration.ms=60000")
+    with share_worker(cluster.bootstrap, name, name) as worker:
+        unread = lag(logctl, name)
+        assert (unread["total_lag"], unread["diagnosis"]) == (None, None)
+        worker.acquire(100)
+        worker.acknowledge(1, 99)
+        worker.acknowledge(0, 0, RELEASE)
+        assert worker.acquire(1) == [0]
+        group, exported = lag(logctl, name), metrics(logctl, name)
+        [peeked] = logctl("group", "peek", name, "-o", "json").json["partitions"]
+    logctl("group", "delete", name, "-y")
+    assert (group["total_lag"], exported.value("kafka_consumergroup_lag")) == (201, 201)
+    front = group["partitions"][0]["share"]["front"]
+    assert (front["offset"], peeked["records"][0]["offset"], peeked["front"]) == (0, 0, front)
+    if cluster.name == APACHE:
+        assert (set(group["share"].values()), front["state"], group["diagnosis"]) == ({None}, None, None)
+        assert "logctl_sharegroup_in_flight_records" not in exported.kinds
+        return
+    assert group["share"] == {"waiting": 200, "in_flight": 1, "available_again": 0, "redelivered": 1}
+    assert (front["delivery_count"], front["member"], group["diagnosis"]) == (2, worker.member_id, "window-full")
+    assert exported.value("logctl_consumergroup_verdict", verdict="window-full") == 1
+    totals = (exported.value(f"logctl_sharegroup_{counter}_total") for counter in ("deliveries", "redeliveries"))
+    assert list(totals) == [101, 1]
+
+
+@ONE_NODE
+def test_a_queue_without_members_loses_records_and_is_reset(
+    cluster: MatrixCluster, logctl: Logctl, fresh: Fresh
+) -> None:
+    name = queue(logctl, fresh, "errors.deadletterqueue.topic.name=dlq.missing")
+    with share_worker(cluster.bootstrap, name, name) as worker, share_worker(cluster.bootstrap, name, name):
+        worker.acquire(10)
+        worker.acknowledge(0, 9)
+        assert f"{name} (2 members, 290 unread)" in logctl("topic", "delete", name, "--dry-run").out
+    assert [lag(logctl, name)[field] for field in ("diagnosis", "total_lag")] == ["stopped", 290]
+    logctl("topic", "trim", f"{name}:0", "--before-offset", "50", "-y")
+    found = causes(cluster, name)
+    assert found["group-losing-records"]["detail"].startswith("40 records")
+    assert found["group-dead-letters"]["remedies"][0]["arguments"]["topics"] == ["dlq.missing"]
+    logctl("group", "reset", name, "--all-topics", "--to-latest", "-y")
+    assert [lag(logctl, name)[field] for field in ("diagnosis", "total_lag")] == ["ok", 0]
+    logctl("group", "delete", name, "-y")
+
+
+@ONE_NODE
+def test_a_streams_group_waits_for_its_source_topic(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("streaming")
+    logctl("config", "set", "--group", name, "streams.initial.rebalance.delay.ms=0", "-y")
+    with streams_member(cluster.bootstrap, name, name) as ready:
+        group = logctl("group", "lag", name, "--fail-on", "stopped", "-o", "json", code=1).json["groups"][0]
+        assert (group["diagnosis"], group["statuses"][0]["topics"]) == ("not-ready", [name])
+        assert metrics(logctl, name).value("logctl_streamsgroup_status", status="missing-source-topics") == 1
+        assert causes(cluster, name)["group-not-ready"]["remedies"][0]["arguments"] == {"topics": [name]}
+        logctl("topic", "create", name, "--partitions", "2")
+        wait_until(ready, "the member to get its tasks")
+        [described] = logctl("group", "describe", name, "-o", "json").json["groups"]
+        [member] = described["members"]
+        assert (described["type"], described["statuses"]) == ("streams", [])
+        assert (member["target"], member["tasks"]["active"]) == ({name: [0, 1]}, ["0_0", "0_1"])
