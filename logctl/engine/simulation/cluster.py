@@ -104,6 +104,8 @@ class SimulatedCluster:
         self._ids = Random(self.random.random())
         self._values = 0
         self._soon = False
+        self._is_resting = False
+        """Clients take no more turns."""
         self._epochs: dict[int, int] = {}
         self.faults = FaultInjector(self, Random(self.random.random()))
         self.machines = {
@@ -255,6 +257,8 @@ class SimulatedCluster:
             self.fail(error or InvariantViolation(f"fault: {context}"))
 
     def _take_turns(self, client: SimulatedClient) -> None:
+        if self._is_resting:
+            return
         self.loop.call_later(client.random.uniform(*self.turn_s), self._take_turns, client)
         try:
             client.turn()

@@ -1,14 +1,14 @@
 """The invariant of coordinators, *replay*: a coordinator loaded from the log has the state of the live one.
 
-Compared when a partition of `__consumer_offsets` or `__transaction_state` was loaded, periodically while it is served,
-and at the end.
+Compared when a partition of `__consumer_offsets`, `__transaction_state` or `__share_group_state` was loaded,
+periodically while it is served, and at the end.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine.controller.names import TRANSACTION_TOPIC
+from logctl.engine.controller.names import SHARE_STATE_TOPIC, TRANSACTION_TOPIC
 from logctl.engine.simulation.client_ledger import ensure
 
 if TYPE_CHECKING:
@@ -48,10 +48,11 @@ class CoordinatorInvariants:
                 self._compare(coordinator)
 
     def _coordinators(self, node: SimulatedNode) -> list[Any]:
-        coordinators = (*node.broker.groups._coordinators.values(), *node.broker.transactions._coordinators.values())
+        runtimes = filter(None, (node.broker.groups, node.broker.transactions, node.broker.share_coordinator))
         return [
             coordinator
-            for coordinator in coordinators
+            for runtime in runtimes
+            for coordinator in runtime._coordinators.values()
             if not coordinator.replica.refusal and not coordinator.has_lost_writes
         ]
 
@@ -71,7 +72,7 @@ class CoordinatorInvariants:
         log = coordinator.replica.log
         for _, data in batches_of(log, log.start_offset, log.end_offset):
             fresh._replay_batch(memoryview(data), 0)
-        compare = _transactions_difference if coordinator.replica.topic == TRANSACTION_TOPIC else difference
+        compare = _DIFFERENCES.get(coordinator.replica.topic, difference)
         found = "; ".join(compare(coordinator.shard, fresh.shard))[:600]
         ensure(not found, f"replay: the state of {coordinator.name} differs from a replay of its log: {found}")
 
@@ -92,3 +93,12 @@ def _states(shard: Any) -> dict[str, dict[str, Any]]:
         name: {field: getattr(transaction, field) for field in fields} | {"unfinished": name in shard.unfinished}
         for name, transaction in shard.transactions.items()
     }
+
+
+def _shares_difference(live: Any, replayed: Any) -> list[str]:
+    was, now = live.states, replayed.states
+    keys = [key for key in sorted(was.keys() | now.keys()) if was.get(key) != now.get(key)]
+    return [f"{key} is {was.get(key, 'absent')} in memory, but {now.get(key, 'absent')} after replay" for key in keys]
+
+
+_DIFFERENCES: Final = {TRANSACTION_TOPIC: _transactions_difference, SHARE_STATE_TOPIC: _shares_difference}

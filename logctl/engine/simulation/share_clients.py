@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator
 from itertools import count, groupby
 from typing import Any, Final, Protocol
 
-from logctl.engine.simulation.administrator import AdministeredCluster
-from logctl.engine.simulation.client_ledger import Partition, ensure
+from logctl.engine.controller.names import SHARE_STATE_TOPIC
+from logctl.engine.simulation.administrator import AdministeredCluster, configs_request
+from logctl.engine.simulation.client_ledger import ExpectedTopic, Partition, ensure
 from logctl.engine.simulation.clients import BASE_TOPIC, SentBatch, SimulatedProducer
 from logctl.engine.simulation.scripted_client import GROUP, CoordinatorOf, Script, ScriptedClient, ScriptedRequest
 from logctl.engine.simulation.share_invariants import (
@@ -83,6 +84,7 @@ class ShareTopicKeeper(TopicKeeper):
     def __init__(self, world: ShareContext, name: str) -> None:
         super().__init__(world, name)
         self._are_groups_configured = False
+        self._has_small_state_segments = False
 
     def act(self) -> None:
         if self.session.pending:
@@ -92,6 +94,9 @@ class ShareTopicKeeper(TopicKeeper):
         elif not self._are_groups_configured:
             resources = [self._group_configs(group) for group in self.world.ledger.groups.values()]
             self.session.ask(IncrementalAlterConfigsRequest(resources=resources), 1, self._groups_configured)
+        elif not self._has_small_state_segments and self.random.random() < 0.2:
+            request = configs_request(ExpectedTopic(SHARE_STATE_TOPIC, b"", 0), {"internal.segment.bytes": "3000"})
+            self.session.ask(request, 1, self._state_topic_configured)
         else:
             super().act()
 
@@ -110,6 +115,10 @@ class ShareTopicKeeper(TopicKeeper):
     def _groups_configured(self, response: Any) -> None:
         results = [self._has_succeeded(result, "configured", result.resource_name) for result in response.responses]
         self._are_groups_configured = all(results)
+
+    def _state_topic_configured(self, response: Any) -> None:
+        """The request fails until a node has created the topic."""
+        self._has_small_state_segments = not response.responses[0].error_code
 
     def configs(self) -> dict[str, str]:
         """The base topic keeps its records: the deletion of a record would hide that a group has skipped it."""

@@ -154,7 +154,7 @@ class ShareLedger(TransactionLedger):
         return [lent for share in self._shares.values() for history in share.deliveries.values() for lent in history]
 
     def end_offsets(self) -> dict[Partition, int]:
-        return {partition: committed.end_offset for partition, committed in self._committed.items()}
+        return {partition: end for partition, end in self.shown_end.items() if end}
 
     def backlog(self, end_offsets: dict[Partition, int]) -> str:
         """Which group has not passed the records below these offsets; empty when all have."""

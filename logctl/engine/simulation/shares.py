@@ -1,18 +1,22 @@
 """The simulation of share groups: the simulation of transactions (`transactions.py`) with two share groups as its
 consumers, and a streams group. Every fourth seed has tiered topics.
 
-In the end every group must pass the records that were committed when the faults stopped. The other invariants are in
-`share_invariants.py`, `streams_members.py` and `coordinator_invariants.py`.
+In the end every group must pass the records that were committed when the nodes had recovered. Then the members
+disconnect, and *memory* is checked: no node keeps a session, a fetch, or a partition that another node leads. The other
+invariants are in `share_invariants.py`, `streams_members.py` and `coordinator_invariants.py`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import gc
+from collections.abc import Callable, Mapping
 from random import Random
 from typing import Final
 
 from logctl.engine.broker.groups.names import OFFSETS_TOPIC
-from logctl.engine.simulation.client_ledger import Partition
+from logctl.engine.broker.shares.leader.fetching import ShareFetching
+from logctl.engine.broker.shares.leader.partition import SharePartition
+from logctl.engine.simulation.client_ledger import Partition, ensure
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.machine import Machine
 from logctl.engine.simulation.remote_storage import STORE_URL, SimulatedBucket
@@ -40,7 +44,6 @@ _SETTINGS: Final = {
     "group.streams.initial.rebalance.delay.ms": "300",
     "group.streams.num.standby.replicas": "1",
     "share.coordinator.state.topic.num.partitions": "2",
-    "share.coordinator.state.topic.segment.bytes": "3000",
     "share.coordinator.state.topic.prune.interval.ms": "1000",
     "share.coordinator.cold.partition.snapshot.interval.ms": "2000",
     **{
@@ -56,6 +59,7 @@ _TIERED: Final = {
     "remote.log.manager.task.interval.ms": "300",
 }
 _SEEDS_WITH_TIERING: Final = 4
+_REST_S: Final = 1.0
 
 
 class ShareSimulation(TransactionSimulation):
@@ -116,14 +120,33 @@ class ShareSimulation(TransactionSimulation):
                 self.ledger.note_leader(machine.node_id, machine.starts, replica)
         super().node_ticked(machine)
 
-    def _begin_recovery(self) -> None:
-        self._end_offsets = self.ledger.end_offsets()
-        super()._begin_recovery()
-
     def _late_clients(self) -> str:
         """Producers go on until the groups have caught up: a stored start offset moves with the next write."""
+        self._end_offsets = self._end_offsets or self.ledger.end_offsets()
+        if not self._end_offsets:
+            return "no record was committed"
         return self.ledger.backlog(self._end_offsets) or super()._late_clients()
 
     def _last_comparison(self) -> None:
         self.ledger.check_histories()
-        super()._last_comparison()
+        self._is_resting = True
+        for client in self.clients:
+            client.session.close()
+        self.loop.call_later(_REST_S, self._check_memory, super()._last_comparison)
+
+    def _check_memory(self, compare: Callable[[], None]) -> None:
+        """Asks the garbage collector, which also finds the objects that a node has lost track of."""
+        brokers = [node.broker for node in self.nodes]
+        gc.collect()
+        for kept in gc.get_objects():
+            if type(kept) in (ShareFetching, SharePartition) and (broker := kept._broker) in brokers:
+                node = f"node {broker.node_id}"
+                ensure(isinstance(kept, SharePartition), f"memory: {node} keeps a share fetch that has ended")
+                topic = broker.image.topic_by_id(kept.key.topic_id)
+                ensure(
+                    topic is not None and topic.partitions[kept.key.partition].leader == broker.node_id,
+                    f"memory: {node} keeps the share partition {kept.key}, which the node does not lead",
+                )
+        for broker in (broker for broker in brokers if broker.share_leader is not None):
+            ensure(not broker.share_leader.sessions, f"memory: node {broker.node_id} keeps a session without a client")
+        compare()

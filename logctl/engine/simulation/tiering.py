@@ -76,7 +76,6 @@ class TieringSimulation(TransactionSimulation):
         self._suspend_at_request = choose((0.0, 0.02))
         self._harm_at_upload = choose((0.0, 0.05, 0.2))
         self._folder_loss = choose((0.0, 0.3, 1.0))
-        self._is_resting = False
         self._block_bytes = choose((400, blocks.BLOCK_BYTES))
         self._ticks: Counter[tuple[int, int]] = Counter()
         """By node and second."""
@@ -211,10 +210,6 @@ class TieringSimulation(TransactionSimulation):
                     if backlog := self.ledger.backlog(replica, partition.remote.end_offset):
                         return f"on node {broker.node_id} {backlog}"
         return "" if self._reader.has_read_all else "the simulated consumer has not read every record"
-
-    def _take_turns(self, client: SimulatedClient) -> None:
-        if not self._is_resting:
-            super()._take_turns(client)
 
     def _last_comparison(self) -> None:
         self.trace.note("world", "rests")
