@@ -195,7 +195,7 @@ def effective_value(name: str, text: str | None, node_value: Callable[[str], Any
     if text is None and definition.synonyms:
         return node_value(definition.synonyms[0].name)
     text = definition.default if text is None else text
-    value = None if text is None else parse_in(CATALOGUE, "group", name, text)
+    value: Any = None if text is None else parse_in(CATALOGUE, "group", name, text)
     if name in _LOWEST:
         value = max(value, node_value(_LOWEST[name]))
     return min(value, node_value(_HIGHEST[name])) if name in _HIGHEST else value

@@ -1,8 +1,9 @@
-"""The metrics of a broker's quotas, cleaner, transactions and tiered storage. The generators yield None wherever a
-pause is possible."""
+"""The metrics of a broker's quotas, cleaner, groups, transactions and tiered storage. The generators yield None
+wherever a pause is possible."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from heapq import heappush, heappushpop
 from itertools import pairwise
@@ -13,6 +14,7 @@ from logctl.security.quotas import CLIENT_ID, IP, USER
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.groups.coordinator import GroupCoordinator
     from logctl.engine.broker.partitions.log_cleaner import LogCleaner
     from logctl.engine.broker.quotas.client_quotas import ClientQuotas
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
@@ -21,6 +23,12 @@ if TYPE_CHECKING:
 MOST_CLIENTS: Final = 100
 """With a series for one kind of quota. Clients choose their names, so there may be any number."""
 LONGEST_NAME: Final = 256
+_GROUP_STATES: Final = {
+    "classic": "Empty PreparingRebalance CompletingRebalance Stable",
+    "consumer": "Empty Assigning Reconciling Stable",
+    "share": "Empty Stable",
+    "streams": "Empty NotReady Assigning Reconciling Stable",
+}
 
 
 def counter(name: str, text: str, value: float | None) -> Family:
@@ -66,6 +74,29 @@ def of_cleaner(cleaner: LogCleaner) -> list[Family]:
         counter("cleaner_output_bytes", "Total bytes of segments after their compaction.", totals.after_bytes),
         gauge("cleaner_uncleanable_partitions", "Partitions whose last log compaction failed.", failed),
     ]
+
+
+def of_groups(coordinator: GroupCoordinator) -> Iterator[Family | None]:
+    """The gauges are absent while a partition of the coordinator is loading."""
+    try:
+        shards = [partition.shard for partition in coordinator.coordinators()]
+    except WireError:
+        return
+    groups = Counter({(kind, state): 0 for kind, states in _GROUP_STATES.items() for state in states.split()})
+    members = dict.fromkeys(_GROUP_STATES, 0)
+    for shard in shards:
+        for group in list(shard.groups.values()):
+            groups[group.kind, group.state if isinstance(group.state, str) else group.state.value] += 1
+            members[group.kind] += len(group.members)
+            yield None
+    by_state = Family("logctl_coordinator_groups", "gauge", "Groups that this broker coordinates.", ("type", "state"))
+    for labels, count in groups.items():
+        by_state.add(count, *labels)
+    yield by_state
+    by_type = Family("logctl_coordinator_group_members", "gauge", "Members of this broker's groups.", ("type",))
+    for kind, count in members.items():
+        by_type.add(count, kind)
+    yield by_type
 
 
 def of_transactions(coordinator: TransactionCoordinator, now_ms: int) -> list[Family]:

@@ -131,6 +131,7 @@ class NodeMonitor:
         if settings.is_broker and broker.replicas.is_started:
             yield from partition_metrics.of_partitions(broker.replicas, self._parts.metadata.image, self._traffic)
             yield from broker_metrics.of_cleaner(broker.cleaner)
+            yield from broker_metrics.of_groups(broker.groups)
             yield from broker_metrics.of_transactions(broker.transactions, broker.clock())
         if broker.share_coordinator is not None:
             from logctl.engine.monitoring.share_state_metrics import of_share_state

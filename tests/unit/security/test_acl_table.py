@@ -4,23 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.engine.broker.dispatch import SERVED
 from logctl.security import acl
 from logctl.security.acl import KEYS, AclOperation, AclResource, need_of
 from logctl.wire.api import API
 
 DELETE_ANYTHING = (AclOperation.DELETE, AclResource.CLUSTER)
 """No rule names it, but one for all operations holds it."""
-WITHOUT_A_ROW_YET = {88, 89, 90, 91, 92, 93}
 
 
-@pytest.mark.parametrize("key", SERVED)
-def test_an_api_that_is_served_has_a_row(key: int) -> None:
-    assert key in KEYS
-
-
-def test_only_the_apis_of_streams_and_share_group_offsets_have_no_row_yet() -> None:
-    assert set(API) - KEYS == WITHOUT_A_ROW_YET
+def test_every_api_has_a_row() -> None:
+    assert set(API) - KEYS == set()
 
 
 @pytest.mark.parametrize("key", sorted(KEYS))

@@ -142,7 +142,7 @@ class ShareGroupRules(EpochGroupRules[ShareGroup]):
                 assigned.setdefault(topic_id, set()).update(numbers)
         initialized = group.inventory.initialized
         topic_ids = self._topic_ids(group.subscribed_names()) & initialized.keys()
-        return any(assigned.get(topic_id) != initialized[topic_id] for topic_id in topic_ids)
+        return any(not initialized[topic_id].issubset(assigned.get(topic_id, ())) for topic_id in topic_ids)
 
     def _assign(self, result: CoordinatorResult, group: ShareGroup) -> None:
         if group.epoch <= group.assignment_epoch:

@@ -98,7 +98,7 @@ class StateDeletion(StateChange):
             for topic_id in sorted(rules.group(self.group_id).inventory.deleting):
                 failure = self.failure_of(topic_id)
                 assert failure is not None, "only a topic that exists and has failed is left"
-                raise WireError(failure.code, failure.message)
+                raise WireError(failure.code, failure.message or "")
             shard.delete_group(result, self.group_id)
 
 
@@ -179,11 +179,19 @@ class _Run:
         for topic_id, offsets in work.start_offsets.items():
             for number, start_offset in offsets.items():
                 key = SharePartitionKey(group_id, topic_id, number)
-                client.initialize(key, work.state_epoch, start_offset, partial(self._on_answer, key))
+                done = partial(self._on_answer, key)
+                client.initialize(key, work.state_epoch, start_offset, done, is_wanted=self._has_shard)
         for topic_id, numbers in work.deletions.items():
             for number in sorted(numbers):
                 key = SharePartitionKey(group_id, topic_id, number)
-                client.delete(key, partial(self._on_answer, key))
+                client.delete(key, partial(self._on_answer, key), is_wanted=self._has_shard)
+
+    def _has_shard(self) -> bool:
+        """False once another node may coordinate the group: a repeated request could destroy that node's new state."""
+        try:
+            return self._broker.groups.coordinator(self._change.group_id).shard is self._shard
+        except WireError:
+            return False
 
     def _on_answer(self, key: SharePartitionKey, answer: StateAnswer) -> None:
         if answer.code:

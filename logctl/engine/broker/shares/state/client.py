@@ -38,6 +38,8 @@ if TYPE_CHECKING:
     from logctl.wire.schema import Message
 
 OnAnswer = Callable[[StateAnswer], None]
+IsWanted = Callable[[], bool] | None
+"""Asked before each attempt; a call that is not wanted any more is answered with NOT_COORDINATOR."""
 
 TIMEOUT_MS: Final = 20_000
 """Longer than the replacement of a hung node, and shorter than the request timeout of clients."""
@@ -58,6 +60,7 @@ class _Call(NamedTuple):
     request: StateRequest
     done: OnAnswer
     called_ms: int
+    is_wanted: IsWanted
 
 
 class _Queue:
@@ -119,10 +122,12 @@ class ShareStateClient(Watcher):
         """The stored writes and the sum of their waits; the calls of any kind that have timed out."""
         broker.components.add(self)
 
-    def initialize(self, key: SharePartitionKey, state_epoch: int, start_offset: int, done: OnAnswer) -> None:
+    def initialize(
+        self, key: SharePartitionKey, state_epoch: int, start_offset: int, done: OnAnswer, is_wanted: IsWanted = None
+    ) -> None:
         """Create or reset the state. With the start offset UNSET, the leader decides where the group begins.
         Errors: FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION."""
-        self._add(StateRequest(StateApi.INITIALIZE, key, (state_epoch, start_offset)), done)
+        self._add(StateRequest(StateApi.INITIALIZE, key, (state_epoch, start_offset)), done, is_wanted)
 
     def read(self, key: SharePartitionKey, leader_epoch: int, done: OnAnswer) -> None:
         """Read the state as the partition's leader, and fence earlier leaders.
@@ -133,21 +138,21 @@ class ShareStateClient(Watcher):
         """Store a change. Errors: those of `read`, and FENCED_STATE_EPOCH (the state was reset since the read)."""
         self._add(StateRequest(StateApi.WRITE, key, change), done)
 
-    def delete(self, key: SharePartitionKey, done: OnAnswer) -> None:
+    def delete(self, key: SharePartitionKey, done: OnAnswer, is_wanted: IsWanted = None) -> None:
         """Delete the state, if there is any. Error: UNKNOWN_TOPIC_OR_PARTITION."""
-        self._add(StateRequest(StateApi.DELETE, key), done)
+        self._add(StateRequest(StateApi.DELETE, key), done, is_wanted)
 
     def summarize(self, key: SharePartitionKey, done: OnAnswer) -> None:
         """Read the state without its ranges; the start offset is UNSET where there is no state.
         Error: UNKNOWN_TOPIC_OR_PARTITION."""
         self._add(StateRequest(StateApi.SUMMARIZE, key), done)
 
-    def _add(self, request: StateRequest, done: OnAnswer) -> None:
+    def _add(self, request: StateRequest, done: OnAnswer, is_wanted: IsWanted = None) -> None:
         queue = self._queues.get(request.key)
         if queue is None:
             queue = self._queues[request.key] = _Queue(request.key)
             self._start_soon(queue)
-        queue.calls.append(_Call(request, done, self._broker.clock()))
+        queue.calls.append(_Call(request, done, self._broker.clock(), is_wanted))
 
     # Attempts.
 
@@ -163,7 +168,10 @@ class ShareStateClient(Watcher):
                 self._start(queue, now_ms)
 
     def _start(self, queue: _Queue, now_ms: int) -> None:
-        broker, key = self._broker, queue.key
+        broker, key, is_wanted = self._broker, queue.key, queue.calls[0].is_wanted
+        if is_wanted is not None and not is_wanted():
+            self._finish(queue, [queue.calls.popleft()], StateAnswer(errors.NOT_COORDINATOR))
+            return
         attempt = queue.attempt = _Attempt(queue, self._coordinator_of(key), self._on_answer)
         if not has_partition(broker.image, key):
             attempt.fail(errors.UNKNOWN_TOPIC_OR_PARTITION)

@@ -261,7 +261,7 @@ class TestRecords:
         assert stage.committed() == {"t": {0: 5}}
 
     def test_records_of_other_kinds_are_passed_over(self, stage: Stage):
-        for key, value in ((b"\0\x0bshare", b"one"), (b"\0\x0bother", b"two"), (b"\0\x0bother", None)):
+        for key, value in ((b"\0\x63later", b"one"), (b"\0\x63other", b"two"), (b"\0\x63other", None)):
             stage.shard.replay_record(key, value, stage.now_ms)
             stage.log.append((key, value))
         assert stage.shard.groups == {}

@@ -6,6 +6,7 @@ import pytest
 from support.fakes.share_state_node import ShareStateNode
 
 from logctl.engine.broker.shares.state.model import StateAnswer, StateWrite
+from logctl.engine.monitoring.broker_metrics import of_groups
 from logctl.wire import errors
 from logctl.wire.messages.alter_share_group_offsets import (
     AlterShareGroupOffsetsRequest,
@@ -110,10 +111,16 @@ class Node(ShareStateNode):
         resource = AlterConfigsResource(GROUP_RESOURCE, "jobs", [AlterableConfig(name, 0, value)])
         return self.ask(IncrementalAlterConfigsRequest([resource]), 1).responses[0].error_code
 
+    def reload_shard(self):
+        groups = self.broker.groups
+        groups._close(groups.partition_of("jobs"), self.now_ms)
+        groups._follow_leaders(self.now_ms)
+        self.load()
+
     def hold(self, monkeypatch, method):
         """Keep the calls of a method of the state client; the returned list gets their arguments."""
         calls = []
-        monkeypatch.setattr(self.broker.share_state, method, lambda *arguments: calls.append(arguments))
+        monkeypatch.setattr(self.broker.share_state, method, lambda *arguments, **_: calls.append(arguments))
         return calls
 
 
@@ -241,15 +248,43 @@ def test_a_member_that_joins_during_the_deletion_keeps_the_group_and_gets_new_st
 def test_a_change_ends_when_its_shard_is_loaded_again(node, monkeypatch):
     calls = node.hold(monkeypatch, "initialize")
     node.beat(0, ["orders"])
-    groups = node.broker.groups
-    groups._close(groups.partition_of("jobs"), node.now_ms)
-    groups._follow_leaders(node.now_ms)
-    node.load()
+    node.reload_shard()
     for call in calls:
         call[-1](StateAnswer())
     assert node.offsets() == {}
     monkeypatch.undo()
     assert assigned(node.beat(node.beat(2).member_epoch)) == [0, 1, 2, 3]
+
+
+def test_a_former_coordinator_does_not_repeat_a_deletion(node, monkeypatch):
+    node.alter({0: 1})
+    with monkeypatch.context() as patch:
+        patch.setattr(node.broker.share_state, "_coordinator_of", lambda key: -1)
+        asked = node.send(DeleteGroupsRequest(["jobs"]), 2)
+        node.settle()
+        node.reload_shard()
+    assert node.call("summarize").start_offset == 1
+    node.listed()
+    assert asked.answer.results[0].error_code == errors.NOT_COORDINATOR
+
+
+def test_topics_need_their_rights(node, monkeypatch):
+    node.join()
+    monkeypatch.setattr(node.broker.authorization, "may", lambda _request, _action, _type, name, **_: name != "orders")
+    assert node.answer(ShareGroupDescribeRequest(["jobs"]), 1).groups[0].error_code == errors.TOPIC_AUTHORIZATION_FAILED
+    node.beat(-1)
+    assert (node.offsets(), node.delete_offsets("orders")) == ({}, [errors.TOPIC_AUTHORIZATION_FAILED])
+    monkeypatch.undo()
+    assert len(node.offsets()) == 4
+
+
+def test_groups_are_counted_by_type_and_state(node):
+    node.commit("plain")
+    node.join()
+    groups, members = (
+        {labels: n for labels, n in family.rows if n} for family in of_groups(node.broker.groups) if family
+    )
+    assert (groups, members) == ({("classic", "Empty"): 1, ("share", "Stable"): 1}, {("share",): 1})
 
 
 def test_other_protocols_refuse_a_share_group(node):
