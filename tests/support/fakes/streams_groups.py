@@ -110,7 +110,11 @@ class StreamThread:
     reported: TasksByRole | None = None
 
     def beat(self, *, loses_response: bool = False) -> None:
-        report = None if self.owned == self.reported else self.owned
+        """A thread that reports has applied its last assignment. Else the protocol lets two members run a task for a
+        moment, and only the epochs of commits protect the results."""
+        report = None
+        if self.owned != self.reported:
+            report = self.owned = self.target
         response = self.stage.say(self.name, self.epoch, report, process_id=self.process)
         self.reported = None if loses_response else self.owned
         if isinstance(response, str):

@@ -65,7 +65,7 @@ class StreamsGroup(EpochGroup[StreamsGroupMember, TasksByRole]):
         self.task_offsets: dict[str, tuple[dict[Task, int], dict[Task, int]]] = {}
         """By member: how far the state of its tasks has got, and where their changelogs end."""
         self.out_of_step: set[str] = set()
-        """The members whose last report of tasks differed from their assignment."""
+        """The members whose last report of tasks differed from their assignment, or was sent before the load."""
         self.shutdown_requester: str | None = None
         self.endpoint_epoch = 0
         self.endpoints: dict[str, EndpointToPartitions] = {}

@@ -263,6 +263,7 @@ class StreamsRules(EpochGroupRules[StreamsGroup]):
         super().loaded(result, group)
         # Members still have epochs of the last coordinator's endpoint table, which this table must not repeat.
         group.endpoint_epoch = result.wall_ms % _LOADED_ENDPOINT_EPOCHS
+        group.out_of_step.update(group.members)
         for member in group.members.values():
             self._time_revocation(result, group, member)
 
