@@ -23,7 +23,7 @@ from logctl.engine.broker.shares.leader.acknowledgements import (
     pause_for_request_quota,
     readable_topic,
 )
-from logctl.engine.broker.shares.leader.log_reader import ReadLimits
+from logctl.engine.broker.shares.leader.log_reader import ReadLimits, readable_end
 from logctl.engine.broker.shares.leader.sessions import PartitionId, ShareSession
 from logctl.engine.broker.shares.leader.spans import Demand
 from logctl.engine.broker.shares.state.model import SharePartitionKey
@@ -68,7 +68,7 @@ class ShareFetching:
         if self._usage is not None:
             self._max_bytes = min(self._max_bytes, max(1, int(self._usage.per_sample)))
         self._sent_bytes = 0
-        self._is_urgent = False
+        self._is_urgent = self._has_open_window = False
         self._deadline_ms = now_ms + request.body.max_wait_ms
         self._least_wait_ms = 0
         """Above 0 while a read of the state or of remote storage is under way, for which the deadline is extended."""
@@ -105,12 +105,12 @@ class ShareFetching:
         if session.is_closed or session.epoch != self._epoch:
             self._is_superseded = True
             return True
-        self._least_wait_ms = 0
+        self._least_wait_ms, self._has_open_window = 0, False
         rules = self._leader.rules_of(session.group_id)
         is_committed = self._broker.groups.share_settings(session.group_id).read_committed
         ready = [name for name in self._partitions if self._has_records(name, rules, is_committed, now_ms)]
         min_bytes = min(self.request.body.min_bytes, self._max_bytes)
-        is_due = min_bytes <= 0 or now_ms >= self._deadline_ms
+        is_due = (min_bytes <= 0 and self._has_open_window) or now_ms >= self._deadline_ms
         if ready and (is_due or min_bytes == 1 or self._has_bytes(ready, rules, is_committed, min_bytes)):
             if self._usage is not None and (pause_ms := self._usage.pause_ms(now_ms)):
                 self.request.throttle_ms = pause_ms
@@ -132,9 +132,12 @@ class ShareFetching:
         except (ReadPending, WireError, DiskFault) as problem:
             self._note(name, problem)
             return False
-        if offset is not None and self._session.partitions[name]:
+        if offset is None:
+            return False
+        self._has_open_window = True
+        if self._session.partitions[name]:
             self._results.setdefault(name, _without_records(name, errors.NONE))
-        return offset is not None and partition.has_records_from(offset, is_committed)
+        return offset < readable_end(partition.replica, is_committed)
 
     def _has_bytes(self, ready: list[PartitionId], rules: DeliveryRules, is_committed: bool, min_bytes: int) -> bool:
         """Records in an older segment or in remote storage are enough, because a read ends with their file."""

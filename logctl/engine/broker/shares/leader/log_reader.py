@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from struct import Struct
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.partitions.aborted_transactions import aborted_transactions
@@ -16,9 +17,11 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.shares.leader.spans import OffsetRange
 
+_HEADER_START: Final = Struct(">qi4xb4xhi")
+"""The base offset, length, magic, attributes and last offset delta of a batch."""
 _SMALL_BATCH_BYTES: Final = 4096
 _CHUNK_BYTES: Final = 64 << 10
-"""Behind a small batch so much is read at once; behind a larger batch, only the next header."""
+"""Behind a small batch up to so much is read at once; behind a larger batch, only the next header."""
 
 
 class ReadLimits(NamedTuple):
@@ -58,7 +61,7 @@ def read_log(broker: Broker, replica: Replica, offset: int, limits: ReadLimits) 
 
 
 class LogExcerpt:
-    """Batches in a file, whose headers are read as far as they are needed. `batches` has the offsets of those read."""
+    """Batches in a file, whose headers `scan` reads as far as they are needed. `batches` has their offsets."""
 
     def __init__(
         self,
@@ -87,45 +90,46 @@ class LogExcerpt:
         return self._offsets[0] >= self._replica.log.active.base
 
     def scan(self, offset: int) -> None:
-        """Read the headers up to the first batch that reaches `offset`, and stop before a damaged header.
+        """Read, once, the headers up to the first batch that reaches `offset`, and stop before a damaged header.
         Raises WireError CORRUPT_MESSAGE if that is the first header."""
-        batches, positions, unpack = self.batches, self._positions, HEADER.unpack_from
-        position, end = positions[-1], self._records.position + self.size_bytes
-        expected = batches[-1][1] + 1 if batches else self._offsets[0]
-        chunk, chunk_position, size = bytearray(), position, _SMALL_BATCH_BYTES
-        while position + HEADER_BYTES <= end and (expected <= offset or not batches):
-            if position + HEADER_BYTES > chunk_position + len(chunk):
-                chunk_position = position
-                chunk = self._read(position, _CHUNK_BYTES if size < _SMALL_BATCH_BYTES else HEADER_BYTES)
-                if len(chunk) < HEADER_BYTES:
+        batches, positions, read_into = self.batches, self._positions, self._records.file.pread_into
+        position, (expected, highest) = self._records.position, self._offsets
+        end, unpack = position + self.size_bytes, _HEADER_START.unpack_from
+        chunk = header = bytearray(HEADER_BYTES)
+        chunk_position, chunk_end, size = position, position, _SMALL_BATCH_BYTES
+        while expected <= offset and position < end:
+            if position + HEADER_BYTES > chunk_end:
+                if size >= _SMALL_BATCH_BYTES:
+                    chunk = header
+                elif chunk is header:
+                    chunk = bytearray(min(_CHUNK_BYTES, (offset - expected + 1) * size))
+                chunk_position, chunk_end = position, position + read_into(chunk, position)
+                if position + HEADER_BYTES > chunk_end:
                     break
-            first, length, _, magic, _, flags, delta, _, _, producer_id, *_ = unpack(chunk, position - chunk_position)
+            first, length, magic, flags, delta = unpack(chunk, position - chunk_position)
             size, last = length + LENGTH_PREFIX_BYTES, first + delta
-            if magic != MAGIC or size < HEADER_BYTES or position + size > end:
+            if magic != MAGIC or size < HEADER_BYTES or position + size > end or not expected <= last <= highest:
                 break
-            if not expected <= last <= self._offsets[1] or (first != expected and not self._fits(first, last, size)):
+            if first != expected and not self._fits(first, last, position + size):
                 break
+            if flags & TRANSACTIONAL:
+                producer_id = HEADER.unpack_from(chunk, position - chunk_position)[9]
+                self._transactional.append(((first, last), producer_id, bool(flags & CONTROL)))
             position, expected = position + size, last + 1
             batches.append((first, last))
             positions.append(position)
-            if flags & TRANSACTIONAL:
-                self._transactional.append(((first, last), producer_id, bool(flags & CONTROL)))
         if not batches:
             self._broker.scrubber.request(self._replica)
             raise WireError(errors.CORRUPT_MESSAGE)
 
-    def _fits(self, first: int, last: int, size: int) -> bool:
+    def _fits(self, first: int, last: int, end_position: int) -> bool:
         """Whether a batch that begins at an unexpected offset lies between its neighbours. No checksum covers the base
         offset, and a damaged one would make the group pass over records."""
         if first > last or (self.batches and first <= self.batches[-1][1]):
             return False
-        following = self._read(self._positions[-1] + size, HEADER_BYTES)
-        return len(following) < HEADER_BYTES or HEADER.unpack(following)[0] > last
-
-    def _read(self, position: int, size_bytes: int) -> bytearray:
-        chunk = bytearray(size_bytes)
-        del chunk[self._records.file.pread_into(chunk, position) :]
-        return chunk
+        following = bytearray(HEADER_BYTES)
+        is_last = self._records.file.pread_into(following, end_position) < HEADER_BYTES
+        return is_last or HEADER.unpack(following)[0] > last
 
     def aborted_batches(self) -> list[OffsetRange]:
         """The scanned batches of aborted transactions, without their markers. Raises ReadPending and DiskFault."""

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.shares.dead_letters import DeadLetterCause
-from logctl.engine.broker.shares.leader.log_reader import LogExcerpt, ReadLimits, read_log, readable_end
+from logctl.engine.broker.shares.leader.log_reader import LogExcerpt, ReadLimits, read_log
 from logctl.engine.broker.shares.leader.spans import ARCHIVING, DeliveryRules, Demand, Span
 from logctl.engine.broker.shares.leader.window import Delivery, ShareWindow
 from logctl.engine.broker.shares.state.model import UNSET, SharePartitionKey, StateAnswer, StateWrite
@@ -218,9 +218,6 @@ class SharePartition(WatchKey):
                 self._store(window, [], None)
             offset = window.next_offset(rules.max_locks)
         return offset
-
-    def has_records_from(self, offset: int, is_committed: bool) -> bool:
-        return offset < readable_end(self.replica, is_committed)
 
     def read(self, rules: DeliveryRules, limits: ReadLimits) -> LogExcerpt | None:
         """The batches from `next_offset` on. Raises ReadPending, WireError and DiskFault."""

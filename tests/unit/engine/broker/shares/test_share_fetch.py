@@ -99,7 +99,7 @@ def test_a_higher_limit_of_locks_wakes_a_fetch(node, bob):
     node.set_group(share_partition_max_record_locks="100")
     node.produce(100, 10)
     assert bob.fetch() == [(0, 99, 1)]
-    asked = bob.start_fetch(max_wait_ms=5000)
+    asked = bob.start_fetch(max_wait_ms=5000, min_bytes=0)
     assert asked.answer is None
     node.set_group(share_partition_max_record_locks="200")
     assert acquired(asked) == [(100, 109, 1)]
@@ -322,7 +322,7 @@ def test_a_lowered_share_version_ends_all_sessions(node, ann):
     change_image(node, features={**node.broker.image.features, "share.version": 0})
     assert acquired(waiting) == []
     assert ann.start_fetch().answer.error_code == errors.UNSUPPORTED_VERSION
-    assert not (node.broker.share_leader.sessions or node.broker.share_leader.partitions)
+    assert len(node.broker.share_leader.sessions) == len(node.broker.share_leader.partitions) == 0
 
 
 def test_finished_fetches_and_idle_partitions_keep_no_memory(node, ann, bob):
