@@ -176,6 +176,9 @@ class SimulatedShareMember(ScriptedClient):
         self._epoch = _JOIN
         self._heartbeat_s = 0.0
         self._assigned: list[Partition] = []
+        self._ever_assigned: set[Partition] = set()
+        self._is_greedy = False
+        """Keeps fetching what was assigned earlier, which leaders allow, so that members compete for records."""
         self._sessions: dict[int, SimulatedShareSession] = {}
         self._exchanges: dict[Partition, ShareExchange] = {}
         """Of the pending request."""
@@ -192,6 +195,7 @@ class SimulatedShareMember(ScriptedClient):
         for number in count(1):
             self._member_id, self._epoch, self._assigned = f"{self.name}/{number}", _JOIN, []
             self._acquire_mode = self.random.choice((0, _STRICT_LIMIT))
+            self._is_greedy = self.random.random() < 0.6
             while self.world.recovering or self.random.random() > 0.015:
                 yield from self._work()
             yield from self._end()
@@ -200,7 +204,11 @@ class SimulatedShareMember(ScriptedClient):
         yield None
         if self.world.time() >= self._heartbeat_s and BASE_TOPIC in self.world.ledger.topics:
             yield from self._heartbeat()
-        leaders = {partition: self.session.leader_of(partition) for partition in self._assigned}
+        topic_ids = {topic.topic_id for topic in self.world.ledger.topics.values()}
+        partitions = sorted(self._ever_assigned if self._is_greedy else self._assigned)
+        leaders = {
+            partition: self.session.leader_of(partition) for partition in partitions if partition[0] in topic_ids
+        }
         node_ids = {*leaders.values(), *(node_id for node_id, session in self._sessions.items() if session.held)}
         for node_id in sorted(node_ids - {-1}):
             if self.session.connected and self.session.reaches(node_id):
@@ -241,6 +249,7 @@ class SimulatedShareMember(ScriptedClient):
             if response.assignment is not None:
                 assignment = response.assignment.topic_partitions
                 self._assigned = [(topic.topic_id, number) for topic in assignment for number in topic.partitions]
+                self._ever_assigned.update(self._assigned)
 
     # Requests to a leader.
 
@@ -295,6 +304,8 @@ class SimulatedShareMember(ScriptedClient):
             choose = self.random.choice
             request.max_wait_ms, request.min_bytes = choose((0, 10, LONGEST_WAIT_MS)), choose((1, 1, 1, 2000))
             request.max_bytes, request.max_records = choose((1, 2000, 50_000, 50_000)), choose((1, 7, 40, 500, 500))
+            if self.world.recovering:
+                request.min_bytes, request.max_bytes, request.max_records = 1, 50_000, 500
             request.batch_size = choose((request.max_records, 5))
         return request
 
