@@ -173,13 +173,27 @@ def test_each_target_gives_the_offsets_of_apaches_tool(bootstrap, jvm, tmp_path)
     assert seen[0]["target.middle", 0] == 3
 
 
-@pytest.mark.clusters("apache")
-def test_an_application_of_the_streams_protocol_is_shown_and_reset(bootstrap, jvm):
+@pytest.mark.on_both
+def test_an_application_of_the_streams_protocol_has_standby_tasks_answers_queries_and_is_reset(bootstrap, jvm):
+    """Nothing listens at the endpoints: Kafka Streams only passes them on."""
     shop = Shop(bootstrap, "modern.", "totals")
     shop.order(50)
-    run_to_the_end(bootstrap, jvm, shop, "modern", {"group.protocol": "streams"})
-    settles(lambda: shown_tasks(bootstrap, "modern") == jvm.threads("modern"), True, PATIENCE_S)
+    logctl(bootstrap, "config", "set", "--group", "modern", "streams.num.standby.replicas=1", "-y")
+    config = {"group.protocol": "streams"}
+    run_to_the_end(bootstrap, jvm, shop, "modern", {**config, "application.server": "127.0.0.1:1"})
+    jvm.start("second", shop, "modern", {**config, "application.server": "127.0.0.1:2"})
+    customer = shop.orders[0][1]
+    total = str(sum(amount for _, buyer, _, amount, _ in shop.orders if buyer == customer))
+
+    def both_answer() -> bool:
+        places = [{"active": active, "standby": [3 - active], "total": total} for active in (1, 2)]
+        return jvm.query("modern", customer) == jvm.query("second", customer) in places
+
+    wait_until(both_answer, "the active task and its standby task to have the same total", PATIENCE_S)
+    settles(lambda: shown_tasks(bootstrap, "modern") == jvm.threads("modern") | jvm.threads("second"), True, PATIENCE_S)
     jvm.stop("modern")
+    settles(lambda: jvm.query("second", customer), {"active": 2, "standby": [], "total": total}, PATIENCE_S)
+    jvm.stop("second")
     [row] = logctl(bootstrap, "stream", "list", "mod*", "-o", "json").json["applications"]
     assert (row["state"], row["protocol"], row["internal_topic_count"]) == ("Stopped", "streams", 2)
     logctl(bootstrap, "stream", "reset", "modern", "-y")

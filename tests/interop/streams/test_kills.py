@@ -1,10 +1,11 @@
-"""A Kafka Streams application on three nodes gives exactly the computed result while nodes and the application are
-killed. STREAMS_KILLS sets the number of kills; they are 15 s apart."""
+"""Kafka Streams applications on three nodes give exactly the computed results while nodes and their JVM are killed:
+one application of each group protocol. STREAMS_KILLS sets the number of kills; they are 15 s apart."""
 
 from __future__ import annotations
 
 import os
 import time
+from functools import partial
 
 import pytest
 from support.clients.shop import NODE_SETTINGS, PATIENCE_S, Shop, ShopJvm, read_topic
@@ -25,46 +26,65 @@ REPLICATED = {
 }
 OPEN_TRANSACTIONS = {"commit.interval.ms": "500", "linger.ms": "5"}
 """With these settings nearly every kill meets a transaction that has written records."""
+PROTOCOLS = {"shop": {"group.protocol": "streams"}, "totals": {}}
+"""By application. The two groups are in one partition of the offsets topic, so they lose their coordinator together."""
 
 pytestmark = pytest.mark.timeout(600 + 60 * KILLS)
 
 
-def write_orders(shop: Shop, end_s: float) -> None:
-    """A hundred orders a second, until this monotonic time."""
+def write_orders(shops: dict[str, Shop], end_s: float) -> None:
+    """A hundred orders a second for each application, until this monotonic time."""
     while time.monotonic() < end_s:
-        shop.order(5)
+        for shop in shops.values():
+            shop.order(5)
         time.sleep(0.05)
 
 
+def start_applications(jvm: ShopJvm, shops: dict[str, Shop]) -> None:
+    for application, shop in shops.items():
+        jvm.start(application, shop, application, OPEN_TRANSACTIONS | PROTOCOLS[application])
+
+
+def check_outputs(jvm: ShopJvm, shops: dict[str, Shop]) -> None:
+    for application, shop in shops.items():
+        shop.check_output(partial(jvm.threads, application))
+
+
 def test_the_result_is_exact_while_nodes_and_the_application_are_killed(tmp_path):
-    """The victims take turns: the coordinator of the application's transactions, the application, the coordinator of
-    its group, the application."""
+    """The victims take turns: a coordinator of transactions, the JVM, the coordinator of the groups, the JVM."""
     with running_nodes(tmp_path / "nodes", 3, REPLICATED) as nodes:
         bootstrap = ",".join(node.address for node in nodes.values())
-        shop, jvm = Shop(bootstrap, "shop."), ShopJvm(tmp_path / "application")
+        shops = {"shop": Shop(bootstrap, "shop."), "totals": Shop(bootstrap, "totals.", "totals")}
+        jvm = ShopJvm(tmp_path / "application")
         try:
-            jvm.start("only", shop, "shop", OPEN_TRANSACTIONS)
-            shop.order(100)
-            shop.check_output(lambda: jvm.threads("only"))
+            start_applications(jvm, shops)
+            for shop in shops.values():
+                shop.order(100)
+            check_outputs(jvm, shops)
+            groups = _listed(bootstrap, "group")
+            assert sorted(group["type"] for group in groups) == ["classic", "streams"]
+            assert len({group["coordinator"] for group in groups}) == 1
             first_kill_s = time.monotonic() + 2.0
             for kill in range(KILLS):
-                write_orders(shop, first_kill_s + kill * INTERVAL_S)
-                jvm.threads("only")
+                write_orders(shops, first_kill_s + kill * INTERVAL_S)
+                for application in shops:
+                    jvm.threads(application)
                 if kill % 2:
                     jvm.kill()
                     jvm = ShopJvm(jvm.folder)
-                    jvm.start("only", shop, "shop", OPEN_TRANSACTIONS)
-                    write_orders(shop, time.monotonic() + DOWN_S)
+                    start_applications(jvm, shops)
+                    write_orders(shops, time.monotonic() + DOWN_S)
                 else:
                     node = nodes[_coordinator(bootstrap, "group" if kill % 4 else "txn")]
                     node.kill()
-                    write_orders(shop, time.monotonic() + DOWN_S)
+                    write_orders(shops, time.monotonic() + DOWN_S)
                     node.start()
             print(f"the kills took {time.monotonic() - first_kill_s:.0f} s")
-            shop.check_output(lambda: jvm.threads("only"))
-            aborted = len(read_topic(bootstrap, "shop.totals", "read_uncommitted")) - len(shop.orders)
-            print(f"{KILLS} kills, {len(shop.orders)} orders, {aborted} aborted totals")
-            jvm.stop("only")
+            check_outputs(jvm, shops)
+            for application, shop in shops.items():
+                aborted = len(read_topic(bootstrap, shop.prefix + "totals", "read_uncommitted")) - len(shop.orders)
+                print(f"{application}: {KILLS} kills, {len(shop.orders)} orders, {aborted} aborted totals")
+                jvm.stop(application)
             wait_until(lambda: not _open_transactions(bootstrap), "every transaction to end", PATIENCE_S)
         finally:
             jvm.kill()

@@ -28,6 +28,11 @@ PATIENCE_S: Final = 150.0
 DIES_WITH_PARENT: Final = ("setpriv", "--pdeathsig", "KILL") if shutil.which("setpriv") else ()
 NODE_SETTINGS: Final = {
     "group.initial.rebalance.delay.ms": "0",
+    "group.streams.initial.rebalance.delay.ms": "0",
+    "group.streams.min.heartbeat.interval.ms": "500",
+    "group.streams.heartbeat.interval.ms": "500",
+    "group.streams.min.session.timeout.ms": "6000",
+    "group.streams.session.timeout.ms": "6000",
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
@@ -116,6 +121,11 @@ class ShopJvm(Jvm):
         status = self._ask("status", instance)
         assert "ERROR" not in status["state"], self.log_tail
         return status["threads"]
+
+    def query(self, instance: str, customer: str) -> dict[str, Any]:
+        """An interactive query: the ports of the `active` and `standby` hosts of a customer's total, and the `total`
+        in this instance's own copy. Empty while the instance cannot answer."""
+        return self._ask("query", instance, key=customer)
 
     def _ask(self, verb: str, instance: str, **more: Any) -> dict[str, Any]:
         self.process.stdin.write(json.dumps({"do": verb, "instance": instance, **more}) + "\n")

@@ -14,13 +14,18 @@ import java.util.TreeSet;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.KeyQueryMetadata;
 import org.apache.kafka.streams.KeyValue;
+import org.apache.kafka.streams.StoreQueryParameters;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.Topology;
+import org.apache.kafka.streams.errors.InvalidStateStoreException;
 import org.apache.kafka.streams.kstream.JoinWindows;
 import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.TimeWindows;
+import org.apache.kafka.streams.state.HostInfo;
+import org.apache.kafka.streams.state.QueryableStoreTypes;
 
 /**
  * Kafka Streams instances in one JVM. Each line of standard input is a command, and gets one line of output:
@@ -30,6 +35,7 @@ import org.apache.kafka.streams.kstream.TimeWindows;
  * {"do": "stop", "instance": NAME}
  * {"do": "leave", "instance": NAME}      stops, and leaves the group at once
  * {"do": "status", "instance": NAME}     the state, and the active and standby tasks of each thread
+ * {"do": "query", "instance": NAME, "key": CUSTOMER}   where the customer's total is, and its value here
  * </pre>
  *
  * An order has its id as the key and "CUSTOMER,PRODUCT,AMOUNT" as the value.
@@ -53,7 +59,9 @@ public final class Shop {
                 case "leave" -> INSTANCES.get(name).close(CloseOptions.groupMembershipOperation(LEAVE_GROUP));
                 default -> { }
             }
-            System.out.println(JSON.writeValueAsString(status(INSTANCES.get(name))));
+            KafkaStreams streams = INSTANCES.get(name);
+            Object answer = command.has("key") ? query(streams, command.get("key").asText()) : status(streams);
+            System.out.println(JSON.writeValueAsString(answer));
         }
         Runtime.getRuntime().halt(0);
     }
@@ -106,6 +114,19 @@ public final class Shop {
             });
         }
         return Map.of("state", streams.state().name(), "threads", threads);
+    }
+
+    private static Map<String, Object> query(KafkaStreams streams, String customer) {
+        try {
+            KeyQueryMetadata place = streams.queryMetadataForKey("totals", customer, Serdes.String().serializer());
+            var store = StoreQueryParameters.fromNameAndType("totals", QueryableStoreTypes.<String, String>keyValueStore());
+            return Map.of(
+                "active", place.activeHost().port(),
+                "standby", place.standbyHosts().stream().map(HostInfo::port).toList(),
+                "total", String.valueOf(streams.store(store.enableStaleStores()).get(customer)));
+        } catch (InvalidStateStoreException rebalancing) {
+            return Map.of();
+        }
     }
 
     private static String field(String order, int index) {
