@@ -59,7 +59,8 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     9: ("DESCRIBE:GROUP + DESCRIBE:TOPIC", ""),
     10: (
         "DESCRIBE:GROUP | DESCRIBE:TRANSACTIONAL_ID",
-        "finding a group coordinator needs the group ACL; finding a transaction coordinator, the transactional-id ACL",
+        "finding a group coordinator needs the group ACL; finding a transaction coordinator, the transactional-id ACL; "
+        "finding a share coordinator, CLUSTER_ACTION:CLUSTER",
     ),
     11: ("READ:GROUP", ""),
     12: ("READ:GROUP", ""),

@@ -14,6 +14,7 @@ from logctl.engine.controller.config_types import ConfigDefinition, ConfigType
 from logctl.engine.controller.decision import Controller
 from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.controller.image import ResourceType
+from logctl.engine.controller.share_state_topic import check_share_state_topic
 from logctl.engine.controller.tiered_topics import check_default_policy, check_tiering
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -51,6 +52,7 @@ def _check_topic(controller: Controller, name: str) -> None:
 def _check_topic_values(controller: Controller, name: str, before: Values, after: Values) -> None:
     topic_configs.check_topic_configs(after, controller.topic_configs.layers)
     check_tiering(controller, name, before, after)
+    check_share_state_topic(name, before, after)
 
 
 def _check_broker(controller: Controller, name: str) -> None:

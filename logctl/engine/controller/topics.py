@@ -11,6 +11,7 @@ from logctl.engine.controller.image import ResourceType, TopicImage
 from logctl.engine.controller.names import check_topic_name, collision
 from logctl.engine.controller.placement import place
 from logctl.engine.controller.replicas import check_assignment, new_partition
+from logctl.engine.controller.share_state_topic import check_share_state_topic
 from logctl.engine.controller.tiered_topics import check_metadata_topic_unused, check_tiering
 from logctl.engine.controller.topic_configs import Layers, check_topic_configs, effective
 from logctl.wire import errors
@@ -84,6 +85,7 @@ def _create_topic(
     layers = controller.topic_configs.layers
     check_topic_configs(configs, layers)
     check_tiering(controller, topic.name, {}, configs)
+    check_share_state_topic(topic.name, {}, configs)
     topic_id = controller.new_uuid()
     replicas = _replicas(controller, topic)
     controller.count_partitions(len(replicas))

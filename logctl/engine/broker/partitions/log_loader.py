@@ -24,7 +24,7 @@ from logctl.engine.broker.partitions.log_dir_moves import UNLIMITED
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.broker.partitions.replica import Outline
 from logctl.engine.controller.image import Image
-from logctl.engine.controller.names import INTERNAL_TOPICS
+from logctl.engine.controller.names import INTERNAL_TOPICS, SHARE_STATE_TOPIC
 from logctl.engine.controller.topic_configs import TopicConfigReader
 from logctl.engine.log.checkpoints import DAMAGED
 from logctl.engine.log.config import LogConfig
@@ -259,6 +259,8 @@ def log_config(
     known["segment_bytes"] = config.get("internal_segment_bytes") or config["segment_bytes"]
     if known["remote_storage_enable"]:  # the default policy of the brokers can change after tiering was enabled
         known["cleanup_policy"] -= {"compact"}
+    if topic == SHARE_STATE_TOPIC:  # only its coordinator knows which records are needed, whatever the defaults are
+        known["cleanup_policy"] = frozenset()
     if topic == METADATA_TOPIC:
         known |= _OF_REMOTE_LOG_METADATA
         known |= {name.replace(".", "_"): max(values[name], least) for name, least in LEAST_LIMITS.items()}

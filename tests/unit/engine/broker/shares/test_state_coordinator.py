@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from support.fakes import configs
 from support.fakes.share_state_node import ACKNOWLEDGED, AVAILABLE, STATE_TOPIC, ShareStateNode
 
 from logctl.engine.broker.shares.state import client, coordinator
@@ -186,3 +187,30 @@ def test_the_metrics_count_states_records_and_writes(node):
         values["logctl_share_coordinator_log_records"] == values["logctl_share_coordinator_records_total"] == [((), 3)]
     )
     assert values["logctl_share_state_writes_total"] == [((), 2)]
+
+
+@pytest.mark.parametrize("config", ["cleanup.policy=compact", "retention.ms=1000", "retention.bytes=1"])
+def test_a_config_that_would_delete_state_is_refused(node, config):
+    name, value = config.split("=")
+    code, message = configs.change(node, configs.TOPIC, STATE_TOPIC, (name, configs.SET, value))
+    assert (code, name in message) == (errors.INVALID_CONFIG, True)
+
+
+def test_the_default_retention_of_the_brokers_deletes_no_state(tmp_path):
+    node = initialized(tmp_path, log_retention_bytes="1", log_retention_check_interval_ms="1000")
+    configs.put(node, configs.TOPIC, STATE_TOPIC, internal_segment_bytes="1024")
+    for offset in range(30):
+        node.write(0, (offset, offset, ACKNOWLEDGED, 1))
+    node.pass_time(60_000)
+    node.crash()
+    assert node.call("read", 0).ranges == ((0, 29, ACKNOWLEDGED, 1),)
+
+
+def test_the_segments_of_a_trimmed_log_are_deleted(node):
+    configs.put(node, configs.TOPIC, STATE_TOPIC, internal_segment_bytes="1024")
+    for offset in range(30):
+        node.write(offset)
+    assert len(node.state_log.segments) > 2
+    pass_interval(node)
+    pass_interval(node)
+    assert len(node.state_log.segments) == 1
