@@ -33,8 +33,8 @@ class ShareFigures(TypedDict):
 
 
 class SharePartitionFigures(ShareFigures):
-    window: Annotated[int | None, "number of offsets from the start offset to the last delivered record"]
-    window_limit: Annotated[int | None, "the size of the window at which no new record is delivered"]
+    window: Annotated[int | None, "number of offsets from the start offset to the end of the last delivered batch"]
+    window_limit: Annotated[int | None, "the size of the window from which no further batch is delivered"]
     front: Annotated[
         FrontRecord | None,
         "the record at the start offset, which holds the window; null without lag. Apache Kafka stores the start "

@@ -31,7 +31,9 @@ _COMPARED: Final = (
 _ONLY_INHERITED: Final = (
     "offsets.topic.replication.factor", "offsets.topic.num.partitions", "transaction.state.log.replication.factor",
     "transaction.state.log.min.isr", "transaction.state.log.num.partitions", "log.segment.bytes", "log.roll.ms",
-    "group.initial.rebalance.delay.ms", URL_SETTING, SWITCH_SETTING, INSTANCE_METADATA,
+    "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+    "share.coordinator.state.topic.num.partitions", "group.initial.rebalance.delay.ms",
+    URL_SETTING, SWITCH_SETTING, INSTANCE_METADATA,
 )  # fmt: skip
 """A difference is no fault: these settings only tune, or act once, when an internal topic is created. Brokers may reach
 one store of tiered storage by different URLs."""

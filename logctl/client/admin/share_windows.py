@@ -16,9 +16,9 @@ _PATIENCE_S: Final = 3.0
 
 
 class ReportedWindow(NamedTuple):
-    """The records of a partition from a share group's start offset up to the first that was never delivered.
+    """The records of a partition from a share group's start offset to the end of the last batch that was delivered.
 
-    `limit`: the most records that the window may span. `deliveries` and `redeliveries` are counted since the leader
+    `limit`: the size from which no further batch enters. `deliveries` and `redeliveries` are counted since the leader
     loaded the partition. `front_*`: of the record at `start`; the state is None while the window is empty.
     """
 

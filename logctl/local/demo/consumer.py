@@ -1,11 +1,12 @@
-"""A consumer of `logctl dash --demo`: a real group member that processes records at a given rate."""
+"""The consumers of `logctl dash --demo`: real group members that process records at a given rate."""
 
 from __future__ import annotations
 
 import math
+import random
 import threading
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.changes import group_states
@@ -16,11 +17,16 @@ from logctl.client.deadline import Deadline
 from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.client.share_consumer import ShareConsumer
+from logctl.client.share_session import ShareOutcome
 from logctl.common.errors import LogctlError
 from logctl.local.demo.records import POISON_HEADER
 
 _TIMEOUT_S: Final = 10.0
 _COMMIT_EVERY_S: Final = 1.0
+_JOBS_AT_ONCE: Final = 8
+_JOB_S: Final = 0.08
+_FAILING_JOBS: Final = 0.05
 
 
 class DemoGroup(NamedTuple):
@@ -95,3 +101,16 @@ class DemoConsumer:
         if self._stopped.is_set() or (self._group.is_batch_job and self._processed == before and any(before.values())):
             self._consumer.waits_for_partitions = False
             self._drop(set(before))
+
+
+def work_off(cluster: Cluster, group: str, topic: str, stopped: threading.Event) -> None:
+    """Process records as a member of a share group until `stopped` is set. A few jobs fail, and are released. Raises
+    LogctlError."""
+    with closing(ShareConsumer(cluster, group, [topic], _TIMEOUT_S, is_endless=True)) as consumer:
+        consumer.check(Deadline(_TIMEOUT_S))
+        while not stopped.is_set():
+            jobs = consumer.poll(_JOBS_AT_ONCE)
+            stopped.wait(len(jobs) * _JOB_S)
+            consumer.acknowledge(
+                (job, ShareOutcome.RELEASE if random.random() < _FAILING_JOBS else ShareOutcome.ACCEPT) for job in jobs
+            )

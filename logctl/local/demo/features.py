@@ -1,5 +1,6 @@
 """The parts of `logctl dash --demo` that start after its first screen, set up with the commands that a user would run.
 
+groups        the share group `packing` works off the orders
 transactions  a transactional producer writes the ledger
 acls, users   the logins and permissions of three applications
 contexts      `demo`, and `warehouse`: a second cluster of one node
@@ -125,6 +126,7 @@ class DemoFeatures:
     def add(self) -> None:
         """One part after the other, so that the dashboard keeps a core. A failed part does not stop the others."""
         parts = (
+            ("a share group", (), self._workload.start_packing),
             ("a transactional producer", ("transactions",), self._transactions),
             ("a tiered topic", ("tiers",), self._tier),
             ("users and ACLs", ("acls", "users"), self._access),

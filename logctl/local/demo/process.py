@@ -44,6 +44,7 @@ _SETTINGS: Final = {
     "group.consumer.heartbeat.interval.ms": "2000",
     "log.retention.check.interval.ms": "10000",
     "transaction.state.log.num.partitions": "3",
+    "share.coordinator.state.topic.num.partitions": "3",
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",  # no ACL locks out the dashboard or the workload
     "remote.log.manager.task.interval.ms": "5000",

@@ -33,7 +33,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.local.demo.consumer import DemoConsumer, DemoGroup
+from logctl.local.demo.consumer import DemoConsumer, DemoGroup, work_off
 from logctl.local.demo.records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment
 
 _TIMEOUT_S: Final = 30.0
@@ -50,6 +50,7 @@ _MOVE_TIMEOUT_S: Final = 86_400.0
 """A move outlasts a stopped broker, so that it removes its throttle."""
 _MOVE_BYTES_PER_S: Final = 100_000
 _POISON_DELAY_MS: Final = 45_000
+_PACKERS: Final = 3
 
 GROUPS: Final = (
     DemoGroup("shipping", ("orders", "inventory"), members=2),
@@ -100,6 +101,15 @@ class DemoWorkload:
         for group in groups:
             for number in range(1, group.members + 1):
                 self._spawn(f"{group.name}-{number}", partial(self._consume, group))
+
+    def start_packing(self) -> None:
+        """Start the members of the share group `packing`."""
+
+        def pack(session: Session) -> None:
+            work_off(session.cluster, "packing", "orders", self._stopped)
+
+        for number in range(1, _PACKERS + 1):
+            self._spawn(f"packing-{number}", pack)
 
     def poison(self) -> None:
         """Write the record at which the group `fraud` stalls."""

@@ -16,7 +16,7 @@ class PartitionWindow(Struct):
     topic: str = field(STRING, "0+")  # topic
     partition_index: int = field(INT32, "0+")  # partition number
     start_offset: int = field(INT64, "0+")  # first record that is not finished
-    end_offset: int = field(INT64, "0+")  # first record that was never acquired
+    end_offset: int = field(INT64, "0+")  # first record that has not entered the window
     record_limit: int = field(INT32, "0+")  # share.partition.max.record.locks
     acquired: int = field(INT32, "0+")  # records that members hold
     available: int = field(INT32, "0+")  # records that were released or whose lock expired

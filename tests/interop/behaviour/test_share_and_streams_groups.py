@@ -20,7 +20,8 @@ def queue(logctl: Logctl, fresh: Fresh, *settings: str) -> str:
     """Return the name of a topic with 300 records, and of its share group, whose window holds 100."""
     name = fresh("jobs")
     logctl("topic", "create", name, "--partitions", "1")
-    logctl("record", "produce", name, stdin=b"job\n" * 300)
+    for _ in range(3):  # the window takes in whole batches
+        logctl("record", "produce", name, stdin=b"job\n" * 100)
     window = "share.partition.max.record.locks=100"
     logctl("config", "set", "--group", name, "share.auto.offset.reset=earliest", window, *settings, "-y")
     return name
@@ -32,7 +33,7 @@ def lag(logctl: Logctl, name: str) -> Any:
 
 def causes(cluster: MatrixCluster, name: str) -> dict[str, Any]:
     """The exit code depends on what other tests have left in the cluster."""
-    found = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["causes"]
+    found = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"][0]["causes"]
     return {cause["kind"]: cause for cause in found if cause["subject"] == f"group {name}"}
 
 

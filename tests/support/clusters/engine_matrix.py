@@ -48,6 +48,7 @@ QUICK: Final = {
     "group.initial.rebalance.delay.ms": "0",
     "offsets.topic.num.partitions": "4",
     "transaction.state.log.num.partitions": "2",
+    "share.coordinator.state.topic.num.partitions": "2",
     "transaction.max.timeout.ms": "600000",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
     "auto.leader.rebalance.enable": "false",  # the tests elect leaders
@@ -60,7 +61,6 @@ OUR_SETTINGS: Final = {
 }
 APACHE_SETTINGS: Final = {
     **OUR_SETTINGS,
-    "share.coordinator.state.topic.num.partitions": "2",
     "log.cleaner.dedupe.buffer.size": "8388608",
 }
 HEAP: Final = "256m"

@@ -53,7 +53,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     ),
     "logctl_sharegroup_window_usage_ratio": (
         _GROUP_PARTITION,
-        "Size of the window, divided by its limit; from 1 on, no new record is delivered. From logctl nodes.",
+        "Size of the window, divided by its limit; from 1 on, no further batch is delivered. From logctl nodes.",
     ),
     "logctl_sharegroup_deliveries_total": (_GROUP_PARTITION, "Records delivered to members. From logctl nodes."),
     "logctl_sharegroup_redeliveries_total": (
