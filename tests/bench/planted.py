@@ -20,6 +20,7 @@ from support.fakes.planted import Plant
 from support.fakes.planted_in_clusters import HARD, QUORUM
 from support.fakes.planted_in_replicas import HARD as HARD_REPLICATION
 from support.fakes.planted_in_replicas import REPLICATION
+from support.fakes.planted_in_shares import SHARES
 from support.fakes.planted_in_storage import HARD as HARD_STORAGE
 from support.fakes.planted_in_storage import REPLICATED, STORAGE
 from support.fakes.planted_in_tiering import TIERING
@@ -27,6 +28,7 @@ from support.fakes.planted_in_transactions import TRANSACTIONS
 
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.storage import StorageSimulation
 from logctl.engine.simulation.tiering import TieringSimulation
 from logctl.engine.simulation.transactions import TransactionSimulation
@@ -40,10 +42,13 @@ ALL: dict[str, Plant] = {
     **{f"{plant.__name__} (storage)": plant for plant in OF_STORAGE},
     **{f"{plant.__name__} (transactions)": plant for plant in TRANSACTIONS},
     **{f"{plant.__name__} (tiering)": plant for plant in TIERING},
+    **{f"{plant.__name__} (shares)": plant for plant in SHARES},
 }
 
 
 def new_simulation(plant: Plant, seed: int) -> SimulatedCluster:
+    if plant in SHARES:
+        return ShareSimulation(seed, SHARES[plant].nodes)
     if plant in TIERING:
         return TieringSimulation(seed)
     if plant in TRANSACTIONS:

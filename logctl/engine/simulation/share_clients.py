@@ -73,6 +73,8 @@ class ShareContext(AdministeredCluster, Protocol):
 
     @property
     def ledger(self) -> ShareLedger: ...
+    def commit_in_progress(self) -> None:
+        """An acknowledgement has just been answered: a good moment for a fault."""
 
 
 class ShareTopicKeeper(TopicKeeper):
@@ -354,6 +356,8 @@ class SimulatedShareMember(ScriptedClient):
         if not code:
             for lent in locks:
                 ledger.acknowledgement_answered(lent, exchange)
+            if self.random.random() < 0.1:
+                self.world.commit_in_progress()
             return
         self.note("not settled", f"{ledger.name_of(exchange.partition)} {errors.describe(code).name}")
         self.session.wrong_node(code)

@@ -12,10 +12,12 @@ import gc
 from collections.abc import Callable, Mapping
 from random import Random
 from typing import Final
+from unittest.mock import patch
 
 from logctl.engine.broker.groups.names import OFFSETS_TOPIC
 from logctl.engine.broker.shares.leader.fetching import ShareFetching
 from logctl.engine.broker.shares.leader.partition import SharePartition
+from logctl.engine.broker.shares.state import client as state_client
 from logctl.engine.simulation.client_ledger import Partition, ensure
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.machine import Machine
@@ -69,6 +71,7 @@ class ShareSimulation(TransactionSimulation):
     def __init__(self, seed: int, nodes: int = 1, settings: Mapping[str, str] = {}) -> None:
         choose = Random(f"shares {seed}").choice
         self.is_tiered = seed % _SEEDS_WITH_TIERING == _SEEDS_WITH_TIERING - 1
+        self._state_timeout_ms = choose((300, 300, 1500, state_client.TIMEOUT_MS))
         self._end_offsets: dict[Partition, int] = {}
         settings = {
             **_SETTINGS,
@@ -79,7 +82,7 @@ class ShareSimulation(TransactionSimulation):
             **settings,
         }
         super().__init__(seed, nodes, settings)
-        self.events = {**self.events, "power for all": 4}
+        self.events = {**self.events, "power for all": 4, "slow disk": 8, "cut": 12 * (nodes > 1)}
         self._crash_after = {kind: chance / 5 for kind, chance in self._crash_after.items()}
         if self.is_tiered:
             bucket = SimulatedBucket(lambda node_id, change: self.trace.note(f"node-{node_id}", "store", change))
@@ -105,6 +108,11 @@ class ShareSimulation(TransactionSimulation):
             *self.streams_members,
             self.reassigner,
         ]
+
+    def run(self, minutes: float) -> None:
+        """Faults are so short that only a shorter timeout makes writes of the state fail."""
+        with patch.object(state_client, "TIMEOUT_MS", self._state_timeout_ms):
+            super().run(minutes)
 
     def coordinator_of(self, group: str) -> int:
         image = self.invariants.newest
