@@ -133,6 +133,10 @@ class NodeMonitor:
             yield from broker_metrics.of_cleaner(broker.cleaner)
             yield from broker_metrics.of_groups(broker.groups)
             yield from broker_metrics.of_transactions(broker.transactions, broker.clock())
+        if broker.share_leader is not None:
+            from logctl.engine.monitoring.share_leader_metrics import of_share_leader
+
+            yield from of_share_leader(broker.share_leader)
         if broker.share_coordinator is not None:
             from logctl.engine.monitoring.share_state_metrics import of_share_state
 

@@ -86,6 +86,7 @@ _SHARE_STATE_APIS = (
     "DeleteShareGroupState",
     "ReadShareGroupStateSummary",
 )
+_SHARE_FETCH = {**_MEMBER, "topics": [{"topic_id": ORDERS_ID, "partitions": [{"partition_index": 0}]}]}
 _TO_WRITE = {"WRITE TRANSACTIONAL_ID ledger": TRANSACTION}
 _VALUE = [{"name": "retention.ms", "value": "7"}]
 
@@ -244,6 +245,8 @@ CASES: Final = (
     _cluster("CLUSTER_ACTION", "AddPartitionsToTxn", 5, transactions=[{**_LEDGER, "verify_only": True}]),
     *_each(_TO_WRITE | {"READ GROUP billing": GROUP}, "AddOffsetsToTxn", 4, {**_LEDGER, **_GROUP}),
     *_each(_TO_WRITE, "EndTxn", 5, _LEDGER),
+    *_each({"READ GROUP billing": GROUP, "READ TOPIC orders": TOPIC}, "ShareFetch", 2, _SHARE_FETCH),
+    PermissionCase("READ GROUP billing", GROUP, "ShareAcknowledge", 2, _SHARE_FETCH),
     _cluster("CLUSTER_ACTION", "FindCoordinator", 6, key_type=2, coordinator_keys=[f"billing:{'A' * 22}:0"]),
     *(_cluster("CLUSTER_ACTION", api, 0, **_SHARE_PARTITION) for api in _SHARE_STATE_APIS),
     _cluster("ALTER", "WriteTxnMarkers", 1, markers=[_MARKER]),

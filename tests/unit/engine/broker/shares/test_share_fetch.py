@@ -14,6 +14,7 @@ from logctl.engine.broker.shares.leader.partition import IDLE_MS
 from logctl.engine.broker.shares.leader.spans import ACCEPT, ARCHIVING, REJECT, RELEASE, RENEW
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import TopicImage
+from logctl.security.acl import AclResource
 from logctl.wire import errors
 from logctl.wire.messages.share_fetch import ForgottenTopic
 from logctl.wire.records import iter_batches, read_header
@@ -162,6 +163,13 @@ def test_a_session_on_a_new_connection_keeps_the_locks_and_ends_the_old_fetch(no
     node.produce(1)
     assert acquired(waiting) == []
     assert successor.fetch((0, 9, ACCEPT)) == [(10, 10, 1)]
+
+
+def test_a_member_that_has_lost_the_topic_right_can_neither_fetch_nor_acknowledge(node, ann):
+    node.broker.authorization.may = lambda request, operation, resource, name: resource != AclResource.TOPIC
+    result = only_partition(ann.start_fetch((0, 9, ACCEPT)))
+    assert result.error_code == result.acknowledge_error_code == errors.TOPIC_AUTHORIZATION_FAILED
+    assert (ann.acknowledge((0, 9, ACCEPT)), node.snapshot().in_flight) == (errors.TOPIC_AUTHORIZATION_FAILED, 10)
 
 
 def test_a_forgotten_partition_is_not_fetched(node):
