@@ -58,7 +58,7 @@ def test_a_mirror_from_its_first_copy_to_its_deletion(
 
 
 @only(APACHE)
-def test_share_and_streams_groups_of_the_source_are_read_and_named(
+def test_share_and_streams_groups_move_to_logctl_once_its_features_are_raised(
     fresh: Callable[[str], str], cluster: MatrixCluster, home: Path
 ) -> None:
     topic, source = fresh("jobs"), MirrorSide(cluster.bootstrap)
@@ -71,6 +71,7 @@ def test_share_and_streams_groups_of_the_source_are_read_and_named(
     with running_node(home / "target", NODE_SETTINGS) as node:
         target, failover = MirrorSide(node.address), ("mirror", "failover", "--quiet-period", "1ms", "-y")
         leaving = (*failover, "--leave", f"group:{workers}")
+        target.logctl("cluster", "feature-disable", "share.version", "streams.version", "-y")
         with streams_member(source.address, application, topic) as ready:
             wait_until(ready, "the member to get its tasks")
             ClusterPair(source, target).run_once("--topic", topic, "--group", f"{topic}.*")
@@ -83,7 +84,11 @@ def test_share_and_streams_groups_of_the_source_are_read_and_named(
         with share_member(source.address, workers, topic):
             assert f"group {workers} has members" in target.logctl(*leaving, code=1).err
         assert f"group:{workers}" in target.logctl(*failover, code=1).err
-        assert "group.protocol=classic" in target.logctl(*leaving).err
+        assert "group.protocol=classic" in target.logctl(*leaving, "--dry-run").out
+        target.logctl("cluster", "feature-upgrade", "share.version=2", "streams.version=1", "-y")
+        assert "group.protocol=classic" not in target.logctl(*failover).err
+        target.fill(topic, 1, first=10)
+        assert take_shared(target.address, workers, topic, 1) == [b"v10"]
 
 
 @pytest.fixture
@@ -107,7 +112,7 @@ def lost_source(
 
 
 def store_groups(target: MirrorSide, name: str, topic: str, records: dict[str, GroupRecord]) -> None:
-    """A logctl node has no share or streams groups, so the tests store what a mirror reads from Apache Kafka."""
+    """Store what a mirror would have read from its source."""
     entries = changed_entries({}, {(group, (topic, 0)): record for group, record in records.items()})
     with target.cluster() as connection:
         ControlWriter(connection, name).write(entries, Deadline(120))
@@ -118,7 +123,7 @@ def group_row(logctl: Logctl, name: str, group: str) -> tuple[int | None, str]:
     return row["target_offset"], row["verdict"]
 
 
-@only(APACHE)
+@only(OURS, APACHE)
 def test_share_and_streams_groups_continue_on_the_target_without_the_source(
     logctl: Logctl, lost_source: tuple[str, str, MirrorSide]
 ) -> None:
@@ -138,7 +143,7 @@ def test_share_and_streams_groups_continue_on_the_target_without_the_source(
         assert group_row(logctl, name, application) == (2, "active_on_target")
 
 
-@only(APACHE)
+@only(OURS, APACHE)
 def test_a_failover_discards_unreported_acknowledgements_and_keeps_those_of_the_application(
     logctl: Logctl, lost_source: tuple[str, str, MirrorSide], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -17,15 +17,15 @@ NEWER = build_from("34cd", {VERSIONS: 'SUPPORTED_FEATURES = {"share.version": (0
 
 
 def test_only_a_share_group_with_members_refuses_an_older_build(tmp_path):
-    with running_node(tmp_path, {"offsets.topic.num.partitions": "1"}) as node:
-        with Client(parse_addresses(node.address), "test") as client:
+    settings = {"offsets.topic.num.partitions": "1"}
+    with running_node(tmp_path, settings) as node, Client(parse_addresses(node.address), "test") as client:
 
-            def warnings(build, blocking=False):
-                return unserved_uses(Cluster(client), build, blocking, Deadline(60))
+        def warnings(build, blocking=False):
+            return unserved_uses(Cluster(client), build, blocking, Deadline(60))
 
-            with share_member(node.address, "workers", "jobs"):
-                with pytest.raises(Declined, match="workers"):
-                    warnings(OLDER)
-                assert "workers" in warnings(OLDER, blocking=True)[0]
-                assert warnings(NEWER) == []
-            assert warnings(OLDER) == []
+        with share_member(node.address, "workers", "jobs"):
+            with pytest.raises(Declined, match="workers"):
+                warnings(OLDER)
+            assert "workers" in warnings(OLDER, blocking=True)[0]
+            assert warnings(NEWER) == []
+        assert warnings(OLDER) == []
