@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 from base64 import b64encode
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 from support.clients import kafkajs
+from support.clients.go import franz_program
 from support.clusters.registry import RegistryClient, running_registry
 from support.command_runner import run_command
 
@@ -49,15 +48,6 @@ def registry() -> Iterator[RegistryClient]:
         yield running
 
 
-@pytest.fixture(scope="module")
-def franz_go(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    if shutil.which("go") is None:
-        pytest.skip("franz-go needs Go, and there is no go on PATH")
-    program = tmp_path_factory.mktemp("franz-go") / "registry"
-    subprocess.run([Path(__file__).parent / "go" / "build", program, "registry"], check=True)
-    return program
-
-
 @pytest.fixture
 def exchange(registry: RegistryClient, bootstrap: str, topic: str) -> Exchange:
     """Has logctl decode a client's record, and the client decode logctl's. Returns the id and the client's result."""
@@ -88,8 +78,8 @@ def exchange(registry: RegistryClient, bootstrap: str, topic: str) -> Exchange:
 
 
 @pytest.mark.parametrize("schema_type", CASES)
-def test_franz_go(exchange: Exchange, franz_go: Path, topic: str, schema_type: str) -> None:
-    schema_id, result = exchange([franz_go], schema_type)
+def test_franz_go(exchange: Exchange, topic: str, schema_type: str) -> None:
+    schema_id, result = exchange([franz_program(), "registry"], schema_type)
     assert result["payload"] == CASES[schema_type]["payload"]
     assert (f"{topic}-value", schema_id) in [(entry["subject"], entry["id"]) for entry in result["referrers"]]
 

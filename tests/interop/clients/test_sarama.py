@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
+from support.clients.go import sarama_program
 from support.clients.librdkafka import Librdkafka
-from support.clients.sarama import sarama_program
 
 from logctl.wire.compression import NAMES
 

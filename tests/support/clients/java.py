@@ -11,7 +11,7 @@ from support.history import Outcome, Send
 from support.java import JavaProgram, compile_java
 
 _FOLDER = Path(__file__).parents[2] / "interop" / "clients" / "java"
-SOURCES = [_FOLDER / "Clients.java", _FOLDER / "GroupMember.java"]
+SOURCES = [_FOLDER / "Clients.java", _FOLDER / "GroupMember.java", _FOLDER / "ShareWorker.java"]
 _IMPATIENT = {"reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200, "retry.backoff.ms": 20}
 
 

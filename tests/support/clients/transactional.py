@@ -21,7 +21,7 @@ import confluent_kafka
 import kafka
 from support.clients import PATIENCE_S
 from support.clients.aiokafka_client import Aiokafka
-from support.clients.sarama import sarama_program
+from support.clients.go import sarama_program
 from support.java import JavaProgram, compile_java
 
 from logctl.client.connections import Client, parse_addresses

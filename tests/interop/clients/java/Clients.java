@@ -42,6 +42,7 @@ public final class Clients {
     private static final Map<Integer, Reader> READERS = new HashMap<>();
     private static final Map<Integer, Stream> STREAMS = new HashMap<>();
     private static final Map<Integer, GroupMember> MEMBERS = new HashMap<>();
+    private static final Map<Integer, ShareWorker> WORKERS = new HashMap<>();
     private static int handles = 0;
 
     private Clients() {}
@@ -73,6 +74,8 @@ public final class Clients {
             case "acknowledged" -> answer.put("count", STREAMS.get(question.get("handle").asInt()).acknowledged.get());
             case "join" -> MEMBERS.put(++handles, new GroupMember(settings(question), question.get("topic").asText()));
             case "member" -> MEMBERS.get(question.get("handle").asInt()).answer(question, answer);
+            case "share" -> WORKERS.put(++handles, new ShareWorker(settings(question), question.get("topic").asText()));
+            case "worker" -> WORKERS.get(question.get("handle").asInt()).answer(question, answer);
             case "stop" -> STREAMS.remove(question.get("handle").asInt()).stop(answer);
             default -> throw new IllegalArgumentException("unknown question " + question);
         }

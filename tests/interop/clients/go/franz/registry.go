@@ -1,4 +1,4 @@
-// franz-go's registry client for tests. `registry URL` reads a case as JSON. It registers a part and a schema that
+// franz-go's registry client. It reads a case as JSON. It registers a part and a schema that
 // refers to the part, looks the schema up, encodes a payload, and prints the record. It then decodes the record on the
 // next line of its input, and soft-deletes the schema.
 package main
@@ -6,7 +6,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"log"
 	"os"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -22,17 +21,6 @@ type testCase struct {
 	Payload   []byte
 }
 
-func check(err error) {
-	if err != nil {
-		log.Fatal(err)
-	}
-}
-
-func must[T any](value T, err error) T {
-	check(err)
-	return value
-}
-
 // The package frames payloads, and leaves their encoding to the application.
 func serdeFor(id int, index []int) *sr.Serde {
 	encode := sr.EncodeFn(func(value any) ([]byte, error) { return value.([]byte), nil })
@@ -42,11 +30,11 @@ func serdeFor(id int, index []int) *sr.Serde {
 	return serde
 }
 
-func main() {
+func registry(url string) {
 	var given testCase
 	input, output, ctx := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout), context.Background()
 	check(input.Decode(&given))
-	client := must(sr.NewClient(sr.URLs(os.Args[1])))
+	client := must(sr.NewClient(sr.URLs(url)))
 
 	part := must(client.CreateSchema(ctx, given.Subject+"/part", sr.Schema{Schema: given.Part, Type: given.Type}))
 	references := []sr.SchemaReference{{Name: given.Reference, Subject: part.Subject, Version: part.Version}}

@@ -1,0 +1,26 @@
+// franz-go for tests: `franz registry URL` (registry.go), and `franz share BROKERS GROUP TOPIC` (share.go).
+package main
+
+import (
+	"log"
+	"os"
+)
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func main() {
+	if os.Args[1] == "share" {
+		share(os.Args[2], os.Args[3], os.Args[4])
+	} else {
+		registry(os.Args[2])
+	}
+}
