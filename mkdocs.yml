@@ -53,6 +53,7 @@ nav:
           - guides/mirror.md
       - The platform:
           - guides/transactions.md
+          - guides/job-queue.md
           - guides/streams.md
           - guides/schemas.md
           - guides/connect.md

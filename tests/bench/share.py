@@ -1,6 +1,6 @@
 """Share groups on one node: logctl beside Apache Kafka, with the same clients, in one run.
 
-    .venv/bin/python tests/bench/share.py [--records 1000000] [--rounds 5] [--warm-up 20] [--members 8]
+    .venv/bin/python tests/bench/share.py [--records 500000] [--rounds 5] [--warm-up 20] [--members 8]
 
 Java's share consumers, with default settings, read one partition of records of 1 KiB. Each run has a new group, and
 ends when every offset was delivered. Its clock starts when every member has had its first records. Neither broker
@@ -72,8 +72,8 @@ class Load(NamedTuple):
         """Returns the quantities of one group's reading."""
         group = f"workers-{next(_groups)}"
         logctl(node, "config", "set", "--group", group, "share.auto.offset.reset=earliest", HEARTBEAT, "-y")
-        self.ask("join", node.address, topic, self.backlogs[topic], group, self.members)
         os.sync()
+        self.ask("join", node.address, topic, self.backlogs[topic], group, self.members)
         before = self._used_s(node)
         seconds, records, again = self.ask("consume")
         broker_s, client_s, machine_s = (now - then for now, then in zip(self._used_s(node), before, strict=True))
@@ -94,7 +94,7 @@ class Load(NamedTuple):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--records", type=int, default=1_000_000, help="of the whole backlog")
+    parser.add_argument("--records", type=int, default=500_000, help="of the whole backlog")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--warm-up", type=float, default=20.0, help="seconds of reading on each broker")
     parser.add_argument("--members", type=int, default=8)
