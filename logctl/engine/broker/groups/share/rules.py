@@ -105,9 +105,8 @@ class ShareGroupRules(EpochGroupRules[ShareGroup]):
         response = ShareGroupHeartbeatResponse(
             member_id=member_id, member_epoch=member.epoch, heartbeat_interval_ms=interval_ms
         )
-        # A member at its previous epoch has missed the response with its assignment.
-        is_behind = request.member_epoch != before.epoch
-        if is_behind or request.subscribed_topic_names is not None or member.assigned != before.assigned:
+        # After a lost response a member sends its subscription again.
+        if request.subscribed_topic_names is not None or member.assigned != before.assigned:
             assigned = sorted(member.assigned.items())
             response.assignment = Assignment([TopicPartitions(topic, sorted(numbers)) for topic, numbers in assigned])
         return response

@@ -50,7 +50,7 @@ def test_epochs_and_the_assignment_interval():
     stage.wait(1000)
     assigned = stage.share_beat("a", 2)
     assert assigned.member_epoch == 3
-    assert stage.share_beat("a", 2) == assigned, "a lost response is repeated"
+    assert stage.share_beat("a", 2, ["t"]) == assigned, "a lost response is repeated"
     assert {stage.refusal("a", 1), stage.refusal("a", 4)} == {errors.FENCED_MEMBER_EPOCH}
     assert {stage.refusal("b", 3), stage.refusal("b", -1)} == {errors.UNKNOWN_MEMBER_ID}
     written = len(stage.log)
