@@ -111,16 +111,11 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
 
 
 def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """Removing the holder from the group is no remedy: the leader keeps the member's locks."""
     held = [judged for judged in backlog.partitions if judged[1].word == "window-full"]
     if not held:
         return None
     entry, verdict = _oldest(held)
-    remedies = _record_remedies(backlog, entry)
-    if entry.holder is not None:
-        members = [entry.holder.member_id]
-        remedies.append(
-            change_remedy("remove the holder", "group remove-members", group=backlog.group, members=members)
-        )
     return cause(
         "group-window-full",
         "warning",
@@ -130,7 +125,7 @@ def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
         hint="the member must accept or reject the record; otherwise the record is delivered again when its lock "
         "expires, up to share.delivery.count.limit. A higher share.partition.max.record.locks lets more records pass",
         effects=_partition_effects(held),
-        remedies=remedies,
+        remedies=_record_remedies(backlog, entry),
         since_ms=evidence.now_ms - round(verdict.still_s * 1000) if verdict.still_s else None,
     )
 

@@ -421,9 +421,10 @@ def _share_row(
     lag = entry.lag if entry.lag >= 0 else None
     member = sharers[-1] if sharers else None
     row = PartitionLag(topic, entry.partition_index, begins, entry.leader_epoch, "", start, end, log_end, member, lag)
-    if window is not None and log_end is not None and not row.lost:
-        row = row._replace(committed=window.start, reported=window.unfinished + max(0, log_end - window.end))
-    return row._replace(sharers=sharers, window=window)
+    if window is None or log_end is None or row.lost:
+        return row._replace(sharers=sharers)
+    lag = window.unfinished + max(0, log_end - window.end)
+    return row._replace(committed=window.start, reported=lag, sharers=sharers, window=window)
 
 
 def _number(entry: PartitionLag) -> int:

@@ -60,7 +60,7 @@ def front_record(entry: PartitionLag) -> FrontRecord | None:
     window = entry.window
     return {
         "offset": entry.committed,
-        "state": window and window.front_state,
+        "state": window and (window.front_state or "available"),
         "delivery_count": window and window.front_delivery_count,
         "member": window and window.front_member_id,
         "client_id": entry.holder and entry.holder.client_id,
@@ -105,7 +105,7 @@ def _window_text(row: Mapping[str, Any]) -> str | None:
 
 def _front_text(row: Mapping[str, Any]) -> str | None:
     front = figure_of(row, "front")
-    if not front or not front["state"]:
+    if not front or not front["delivery_count"]:
         return None
     return f"{front['client_id'] or front['member'] or front['state']} (delivery {front['delivery_count']})"
 

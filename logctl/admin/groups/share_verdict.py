@@ -119,7 +119,7 @@ def judge_share(
         produce_rate = max(0, last.end - recent.end) / span_s
     still_s = _still_s(samples)
     word, reason = (
-        _without_members(entry, subscribed)
+        _regardless_of_progress(entry, subscribed)
         or _standing(entry, samples, patience_s)
         or _redelivering(recent, last)
         or _trend(entry, samples, finish_rate, produce_rate)
@@ -148,7 +148,7 @@ def _without_lag(entry: PartitionLag) -> LagVerdict:
     )
 
 
-def _without_members(entry: PartitionLag, subscribed: set[str]) -> _Judgement | None:
+def _regardless_of_progress(entry: PartitionLag, subscribed: set[str]) -> _Judgement | None:
     """Return the verdicts that do not depend on what the members do."""
     if not entry.lag:
         return None
@@ -165,7 +165,7 @@ def _standing(entry: PartitionLag, samples: Sequence[ShareSample], patience_s: f
     window, last, still_s = entry.window, samples[-1], _still_s(samples)
     if window and window.end < last.end and _is_held(window, still_s >= min(_HELD_S, patience_s)):
         behind = counted(last.end - window.end, "record")
-        return "window-full", f"{front_text(entry)} holds the full window of {window.limit:,}, with {behind} behind it"
+        return "window-full", f"{_front_text(entry)} holds the full window of {window.limit:,}, with {behind} behind it"
     earlier = _before(samples, patience_s)
     finished = last.finished - earlier.finished
     if not last.lag or len(samples) < 2 or still_s < patience_s or finished * 10 > last.end - earlier.end:
@@ -173,7 +173,7 @@ def _standing(entry: PartitionLag, samples: Sequence[ShareSample], patience_s: f
     standing = f"no record was finished for {duration_text(still_s * 1000)}"
     if entry.end is not None and last.lag <= last.end - entry.end and not (window and window.unfinished):
         return "blocked", f"{standing}: an open transaction holds back {counted(last.lag, 'record')}"
-    return "stalled", f"{standing}, with {last.lag:,} unfinished; at the front is {front_text(entry)}"
+    return "stalled", f"{standing}, with {last.lag:,} unfinished; at the front is {_front_text(entry)}"
 
 
 def _is_held(window: ReportedWindow, is_lasting: bool) -> bool:
@@ -182,10 +182,10 @@ def _is_held(window: ReportedWindow, is_lasting: bool) -> bool:
     return is_mostly_finished and (window.unfinished == 1 or window.front_delivery_count > 1 or is_lasting)
 
 
-def front_text(entry: PartitionLag) -> str:
+def _front_text(entry: PartitionLag) -> str:
     """Return 'offset 7 (delivery 2, acquired by worker on 10.0.0.1)', as far as that is known."""
     window = entry.window
-    if window is None or window.front_state is None:
+    if window is None or window.front_state is None or not window.front_delivery_count:
         return f"offset {entry.committed}"
     state = {"acquired": "acquired", "available": "released", "archiving": "on its way to the dead-letter topic"}
     holder = f" by {entry.holder.sentence}" if entry.holder else ""

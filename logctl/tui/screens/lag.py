@@ -102,17 +102,18 @@ class LagView(ReadView):
 
     def columns(self) -> Sequence[TableColumn]:
         styles = {"LAG": behind_style, "TIME-LAG": behind_style, "VERDICT": verdict_style}
-        shown, columns = set(_SHOWN), list(LAG.columns)
+        shown, spare, columns = set(_SHOWN), _SPARE, list(LAG.columns)
         if self.layout_key():
             after_lag = [column.title for column in columns].index("LAG") + 1
             columns[after_lag:after_lag] = FIGURE_COLUMNS
             columns = [*(column for column in columns if column.title not in _NOT_OF_QUEUES), *WINDOW_COLUMNS]
             shown = {column.title for column in (*FIGURE_COLUMNS, *WINDOW_COLUMNS)} | {"READS", "WRITES"}
+            spare = _SPARE | {"COMMITTED": 3, "END": 7}
         return [
             listed(
                 column._replace(
                     wide=column.wide and column.title not in shown,
-                    spare=_SPARE.get(column.title, column.spare),
+                    spare=spare.get(column.title, column.spare),
                     cell=lag_state if column.title == "VERDICT" else column.cell,
                 ),
                 styles.get(column.title, lambda item: ""),

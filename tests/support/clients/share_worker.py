@@ -52,19 +52,22 @@ class ShareWorker:
             self._member_epoch = response.member_epoch
         return bool(response and response.assignment and response.assignment.topic_partitions)
 
+    def fetch(self, count: int = 1) -> list[int]:
+        """Send one ShareFetch, and return the offsets of up to `count` acquired records."""
+        topics = [FetchTopic(self._cluster.topic_ids[self._topic], [FetchPartition(0)])]
+        request = ShareFetchRequest(
+            max_wait_ms=200, min_bytes=1, max_records=count, batch_size=count, share_acquire_mode=_STRICT_LIMIT,
+            topics=topics,
+        )  # fmt: skip
+        spans = (span for partition in self._send(request) for span in partition.acquired_records)
+        return [offset for span in spans for offset in range(span.first_offset, span.last_offset + 1)]
+
     def acquire(self, count: int) -> list[int]:
         """Fetch until `count` records are acquired, and return their offsets."""
         offsets: list[int] = []
 
         def has_all() -> bool:
-            topics = [FetchTopic(self._cluster.topic_ids[self._topic], [FetchPartition(0)])]
-            request = ShareFetchRequest(
-                max_wait_ms=200, min_bytes=1, max_records=count - len(offsets), batch_size=count,
-                share_acquire_mode=_STRICT_LIMIT, topics=topics,
-            )  # fmt: skip
-            for partition in self._send(request):
-                for span in partition.acquired_records:
-                    offsets.extend(range(span.first_offset, span.last_offset + 1))
+            offsets.extend(self.fetch(count - len(offsets)))
             return len(offsets) >= count
 
         wait_until(has_all, f"{count} records for share group {self._group}")

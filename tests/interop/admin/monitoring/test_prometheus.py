@@ -8,7 +8,9 @@ import shlex
 from pathlib import Path
 
 import pytest
+from support.clients.live_groups import streams_member
 from support.clients.scrape import scrape
+from support.clients.share_worker import share_worker
 from support.clusters.prometheus import needs_prometheus, promtool, running_prometheus
 from support.command_runner import run_command
 from support.manual import blocks, new_user, unprinted
@@ -67,6 +69,22 @@ def alerts_without_data(prometheus):
 def active_alerts(prometheus):
     """Also pending ones."""
     return {alert["labels"]["alertname"] for alert in prometheus.alerts()}
+
+
+def check_queries_have_data(prometheus):
+    """With a share group and a streams group, whose members stay as long as they send heartbeats."""
+    logctl("topic create dlq.jobs --config errors.deadletterqueue.group.enable=true -C three")
+    logctl("config set --group jobs errors.deadletterqueue.topic.name=dlq.jobs -y -C three")
+    address = "{host}:{port}".format_map(logctl("node list -C three -o json").json["nodes"][0])
+    with share_worker(address, "jobs", "orders") as worker, streams_member(address, "app", "orders") as beat:
+
+        def without_data():
+            worker.beat(), beat()
+            return alerts_without_data(prometheus), panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY
+
+        worker.fetch()
+        settles(without_data, (NEED_TLS, set()), PATIENCE_S)
+    logctl("group delete jobs app -y -C three")
 
 
 def check_format(prometheus):
@@ -136,8 +154,7 @@ def test_from_nothing_to_a_firing_alert(shell):
     with running_prometheus(server, shell.folder) as prometheus:
         assert shell.run(MIRROR_AND_QUERY.format(port=free_port())).returncode == 0
         logctl(f"{setup.text.removeprefix('logctl ')} --strimzi-labels")
-        settles(lambda: alerts_without_data(prometheus), NEED_TLS, PATIENCE_S)
-        settles(lambda: panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
+        check_queries_have_data(prometheus)
         wait_until(lambda: not missing_output(shell, lag), "the lag", PATIENCE_S)
         check_format(prometheus)
         check_values(prometheus)

@@ -132,7 +132,7 @@ def shared(word, **options):
 @pytest.mark.parametrize(
     ("group", "kind", "verbs"),
     [
-        (shared("window-full"), "group-window-full", ["consume", "remove-members"]),
+        (shared("window-full"), "group-window-full", ["consume"]),
         (shared("stalled"), "group-stalled", ["consume"]),
         (shared("redelivering", rates=(4.0, 4.0)), "group-redelivering", []),
         (shared("expired", start=5100), "group-losing-records", []),
