@@ -6,6 +6,7 @@ import pytest
 from support.fakes import configs
 from support.fakes.share_state_node import ACKNOWLEDGED, AVAILABLE, STATE_TOPIC, ShareStateNode
 
+from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.shares.state import client, coordinator
 from logctl.engine.broker.shares.state.messages import answers_in, request_message
 from logctl.engine.broker.shares.state.model import StateAnswer, StateApi, StateRequest, StateWrite
@@ -214,3 +215,25 @@ def test_the_segments_of_a_trimmed_log_are_deleted(node):
     pass_interval(node)
     pass_interval(node)
     assert len(node.state_log.segments) == 1
+
+
+def test_a_trim_waits_until_the_followers_have_the_new_snapshot(node, monkeypatch):
+    node.write(5)
+    with monkeypatch.context() as lagging:
+        lagging.setattr(Replica, "_advance", lambda replica: None)
+        pass_interval(node)
+        assert (node.state_log.start_offset, node.state_log.flushed_end) == (0, 3)
+    node.broker.replicas.get(STATE_TOPIC, 0).watermark_may_move()
+    node.pass_time(100)
+    assert node.state_log.start_offset == 2
+
+
+def test_too_few_replicas_in_sync_delay_a_write_without_a_reload(node):
+    replica, shard = node.broker.replicas.get(STATE_TOPIC, 0), node.broker.share_coordinator.coordinator_at(0).shard
+    replica.short_of_isr = True
+    answers = node.start("write", StateWrite(1, 0, 5, 0, []))
+    node.pass_time(1000)
+    assert (answers, node.state_log.end_offset) == ([], 1)
+    replica.short_of_isr = False
+    node.wait_for(answers)
+    assert (answers, node.broker.share_coordinator.coordinator_at(0).shard) == ([StateAnswer()], shard)
