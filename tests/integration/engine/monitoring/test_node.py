@@ -15,14 +15,22 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 from logctl.wire import errors
+from logctl.wire.messages import share_fetch as shares
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
+from logctl.wire.messages.initialize_share_group_state import (
+    InitializeShareGroupStateRequest,
+    InitializeStateData,
+    PartitionData,
+)
+from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 from logctl.wire.messages.offset_commit import (
     OffsetCommitRequest,
     OffsetCommitRequestPartition,
     OffsetCommitRequestTopic,
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
+from logctl.wire.messages.share_acknowledge import AcknowledgementBatch
 
 TIMES = "logctl_request_duration_seconds"
 
@@ -36,6 +44,7 @@ def node(tmp_path_factory):
         "remote.log.storage.url": f"file://{folder}/store",
         "remote.log.manager.task.interval.ms": "100",
         "offsets.topic.num.partitions": "1",
+        "share.coordinator.state.topic.num.partitions": "1",
         "transaction.state.log.num.partitions": "1",
     }
     with running_node(folder, settings) as node:
@@ -177,6 +186,44 @@ def test_uploads_count_as_tier_status_reports_them(node):
     assert read.value("logctl_tier_backlog_bytes") == 0
 
 
+def test_share_groups_count_deliveries_and_a_closed_connection_releases_its_records(node, client):
+    node.logctl("topic create jobs")
+    node.logctl("config set --group crew share.auto.offset.reset=earliest -y")
+    client.ask(produce("jobs", b"a", b"b", b"c"), 9)
+    topic_id = client.ask(MetadataRequest([MetadataRequestTopic(name="jobs")]), 12).topics[0].topic_id
+    creation = InitializeShareGroupStateRequest("crew", [InitializeStateData(topic_id, [PartitionData(0, 1, -1)])])
+    wait_until(
+        lambda: (
+            client.ask(FindCoordinatorRequest(key_type=2, coordinator_keys=[f"crew:{'A' * 22}:0"]), 6)
+            and not client.ask(creation, 0).results[0].partitions[0].error_code
+        ),
+        "the share coordinator",
+    )
+
+    def share_fetch(connection, member_id, epoch, max_records, *acknowledgements):
+        topics = [shares.FetchTopic(topic_id, [shares.FetchPartition(0, 0, list(acknowledgements))])]
+        request = shares.ShareFetchRequest("crew", member_id, epoch, 20_000, 1, 1000, max_records, topics=topics)
+        return connection.ask(request, 2).responses[0].partitions[0].acquired_records
+
+    with closing(Client(node.port)) as leaving:
+        leaving.sock.settimeout(60)
+        assert share_fetch(leaving, "ann", 0, 3) == [shares.AcquiredRecords(0, 2, 1)]
+    assert share_fetch(client, "bob", 0, 3) == [shares.AcquiredRecords(0, 2, 2)]
+    share_fetch(client, "bob", 1, 0, AcknowledgementBatch(0, 1, [1, 3]))
+    read = scrape(node.metrics)
+    names = (
+        "sessions",
+        "partitions",
+        "locked_records",
+        "deliveries_total",
+        "redeliveries_total",
+        "expired_locks_total",
+    )
+    assert [read.value(f"logctl_share_{name}") for name in names] == [1, 1, 1, 6, 3, 0]
+    assert [read.value("logctl_share_acknowledgements_total", type=name) for name in ("accept", "release")] == [1, 0]
+    assert traffic(node, "jobs")["bytesout"] == 2 * traffic(node, "jobs")["bytesin"]
+
+
 def test_a_client_above_its_quota_shows_and_then_every_name_of_the_page_is_served(node, client):
     node.logctl("topic create loud")
     node.logctl("quota set --client-id test producer_byte_rate=1000 -y")
@@ -190,7 +237,8 @@ def test_a_client_above_its_quota_shows_and_then_every_name_of_the_page_is_serve
         for name, kind in read.kinds.items()
     }
     with_tls = {"logctl_listener_certificate_expiry_timestamp_seconds": ("gauge", {"listener"})}
-    assert served | with_tls == documented("Nodes", "Process")
+    with_dead_letters = {"logctl_share_dead_letters_total": ("counter", {"group", "outcome"})}
+    assert served | with_tls | with_dead_letters == documented("Nodes", "Process")
 
 
 def test_a_log_that_is_not_open_has_its_size_until_it_grows(node):
