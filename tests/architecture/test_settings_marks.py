@@ -24,7 +24,9 @@ def names_in_the_source() -> set[str]:
     return found | {setting.name for config in behind_others if config.acted_on for setting in config.synonyms}
 
 
-READ_THROUGH_A_PATTERN = re.compile(r"(offsets\.topic|transaction\.state\.log)\.[a-z.]+")
+READ_THROUGH_A_PATTERN = re.compile(
+    r"(offsets\.topic|transaction\.state\.log|share\.coordinator\.state\.topic)\.[a-z.]+"
+)
 """Settings of the cluster's own topics: their names are put together when such a topic is made."""
 
 
