@@ -71,7 +71,7 @@ class StreamsGroupMember:
             for entry in task_list(tasks.active)
         ]
         copies = (task_list(tasks.standby), task_list(tasks.warmup))
-        return [active, *([TaskIds(entry.subtopology_id, entry.partitions, None) for entry in role] for role in copies)]
+        return [active, *([TaskIds(entry.subtopology_id, entry.partitions, []) for entry in role] for role in copies)]
 
     def with_whereabouts(self, value: StreamsGroupCurrentMemberAssignmentValue) -> StreamsGroupMember:
         """Return the member after this record. Records of Apache Kafka 4.1 have no epochs of tasks, so the member's
