@@ -2,6 +2,9 @@
 
 Version 1 adds the status for missing client tags. A member that joins needs DESCRIBE on every topic of its topology,
 and missing internal topics are created with its rights. No description of the topology is ever requested.
+
+Differences from Apache Kafka: an assignment is sent again when its response may be lost, and the endpoint table also
+changes when a member without active tasks leaves.
 """
 
 from __future__ import annotations

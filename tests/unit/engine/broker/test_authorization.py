@@ -9,6 +9,7 @@ from typing import Any, Final
 import pytest
 from support.clients.transaction_requests import RawProducer
 from support.fakes.group_node import GroupNode
+from support.fakes.streams_groups import heartbeat_request, subtopology
 from support.generators.permission_cases import (
     ANN,
     CASES,
@@ -42,6 +43,8 @@ from logctl.wire.messages.offset_commit import (
     OffsetCommitRequestTopic,
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
+from logctl.wire.messages.streams_group_describe import StreamsGroupDescribeRequest
+from logctl.wire.messages.streams_group_heartbeat import Topology
 
 NEVER_REFUSED: Final = {16, 18, 60, 66, 20000, 20003}
 """ListGroups, ListTransactions, DescribeCompaction and DescribeTieredStorage leave out what may not be seen;
@@ -191,3 +194,17 @@ def test_a_pattern_subscribes_to_what_may_be_described(guarded: Guarded) -> None
     )
     answer = guarded.as_ann(heartbeat, 1)
     assert [topic.topic_id for topic in answer.assignment.topic_partitions] == [guarded.orders_id]
+
+
+def test_internal_topics_of_a_streams_group_are_created_with_the_members_rights(guarded: Guarded) -> None:
+    join = heartbeat_request("a", topology=Topology(0, [subtopology("0", ["orders"], stores=["log"])]))
+    member = [right(text) for text in ("READ GROUP g", "DESCRIBE TOPIC orders", "DESCRIBE TOPIC log")]
+    guarded.permit(*member)
+    assert "CREATE on topics log" in guarded.as_ann(join, 1).status[-1].status_detail
+    assert "log" not in guarded.node.broker.image.topics
+    guarded.permit(*member, right("CREATE TOPIC log"))
+    guarded.as_ann(join, 1)
+    assert "log" in guarded.node.broker.image.topics
+    guarded.permit(*member[:2])
+    [group] = guarded.as_ann(StreamsGroupDescribeRequest(["g"]), 1).groups
+    assert (group.error_code, group.topology, group.members) == (errors.TOPIC_AUTHORIZATION_FAILED, None, [])

@@ -375,8 +375,8 @@ def _topology_for(group: StreamsGroup, request: StreamsGroupHeartbeatRequest) ->
         raise WireError(errors.FENCED_MEMBER_EPOCH, "The group has no topology. The member must join again.")
     if sent is not None and sent.epoch >= topology.epoch and sent != topology:
         message = (
-            f"Topology updates are not supported yet. Group {group.group_id} has another topology: stop all instances "
-            "and delete the group, or use a new application.id."
+            f"Topology updates are not supported yet. Group {group.group_id} has another topology: use a new "
+            "application.id, or stop all instances and delete the group with its committed offsets."
         )
         raise WireError(errors.INVALID_REQUEST, message)
     return topology

@@ -210,6 +210,12 @@ def test_the_endpoint_table_is_sent_when_it_has_changed(stage):
     assert table("b", 3, 0).keys() == {"a", "b"}
 
 
+def test_a_new_coordinator_repeats_the_assignment_once(stage):
+    stage.say("a")
+    stage.restart()
+    assert (assigned(stage.say("a", 2)), assigned(stage.say("a", 2))) == (ALL, None)
+
+
 def test_the_description_has_derived_counts_targets_and_offsets(stage):
     stage.say("a")
     stage.say("b", task_offsets=[TaskOffset("0", 3, 7)])
