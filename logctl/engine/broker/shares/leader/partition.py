@@ -256,15 +256,20 @@ class SharePartition(WatchKey):
     # Acknowledgements, releases and expiry.
 
     def acknowledge(self, member_id: str, batches: Sequence[AcknowledgementBatch], now_ms: int, done: OnStored) -> bool:
-        """Returns whether a write is under way, at whose end `done` is called. Raises WireError."""
+        """Returns whether a write is under way, at whose end `done` is called. Raises WireError.
+
+        Records below the window's start succeed once that start is stored: the window may have passed them without a
+        write, and the next leader would deliver them again.
+        """
         if self.window is None:
             raise WireError(errors.INVALID_RECORD_STATE, "The member holds no record of this partition")
         rules = self._rules()
         spans = self.window.acknowledge(member_id, batches, rules, now_ms)
         self._leader.wake_at(self, now_ms + rules.lock_ms)
-        if spans:
+        needs_write = bool(spans) or batches[0].first_offset < self.window.start
+        if needs_write:
             self._store(self.window, spans, done)
-        return bool(spans)
+        return needs_write
 
     def release(self, member_id: str, done: OnStored) -> bool:
         """Release a member's records. Returns whether a write is under way, at whose end `done` is called."""

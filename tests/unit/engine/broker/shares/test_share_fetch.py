@@ -207,6 +207,20 @@ def test_an_answered_acknowledgement_and_the_counts_survive_a_crash(node, ann):
     assert ShareMember(node, "bob").fetch() == [(0, 1, 2), (8, 9, 1)]
 
 
+def test_a_late_acknowledgement_below_the_start_is_answered_once_that_start_is_stored(node, ann):
+    node.set_group(share_delivery_count_limit="2")
+    assert ann.acknowledge((0, 9, RELEASE)) == errors.NONE
+    assert ann.fetch() == [(0, 9, 2)]
+    node.hold_writes()
+    node.run(LOCK_MS)
+    node.end_write(errors.COORDINATOR_NOT_AVAILABLE)
+    del node.broker.share_state.write
+    assert ann.acknowledge((0, 9, ACCEPT)) == errors.NONE
+    node.crash()
+    node.load()
+    assert ShareMember(node, "bob").fetch() == []
+
+
 def test_pending_records_are_not_answered_delivered_expired_or_passed(node, ann, bob):
     """KAFKA-19476: the lock's timer fires while the acknowledgement is being written."""
     node.hold_writes()
