@@ -48,7 +48,7 @@ ALL: dict[str, Plant] = {
 
 def new_simulation(plant: Plant, seed: int) -> SimulatedCluster:
     if plant in SHARES:
-        return ShareSimulation(seed, SHARES[plant].nodes)
+        return ShareSimulation(seed)
     if plant in TIERING:
         return TieringSimulation(seed)
     if plant in TRANSACTIONS:

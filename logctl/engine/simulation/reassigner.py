@@ -113,12 +113,15 @@ class Reassigner(SimulatedClient):
             topic.lossy = True
             self._elect(topic, number, _UNCLEAN)
 
+    def _deletion_offset(self, end_offset: int) -> int:
+        return self.random.randint(0, end_offset)
+
     def _delete_records(self, topic: ExpectedTopic, number: int) -> None:
         partition = topic.topic_id, number
         shown = self.world.ledger.shown_end.get(partition, 0)
         if not shown or not self.session.reaches_leader(partition):
             return
-        offset = self.random.randint(0, shown)
+        offset = self._deletion_offset(shown)
         cut_at_most = self.world.ledger.cut_at_most
         cut_at_most[partition] = max(offset, cut_at_most.get(partition, 0))
         on_response = self._on_response("deleted", f"{topic.name}-{number} below {offset}", _codes_of_deletion)

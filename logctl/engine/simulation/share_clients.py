@@ -26,7 +26,7 @@ from logctl.engine.simulation.share_invariants import (
     SimulatedShareGroup,
     SimulatedShareSession,
 )
-from logctl.engine.simulation.storage_clients import RECREATED_TOPICS, keyed_record
+from logctl.engine.simulation.storage_clients import RECREATED_TOPICS, StorageOperator, keyed_record
 from logctl.engine.simulation.storage_invariants import number_of
 from logctl.engine.simulation.transaction_clients import TopicKeeper
 from logctl.tier.names import TOPIC_SWITCH
@@ -145,6 +145,13 @@ class BurstProducer(SimulatedProducer):
         return SentBatch(numbers, sequence, bytes(data), self.world.time())
 
 
+class ShareOperator(StorageOperator):
+    """Deletes records near the end of a log, where members hold them."""
+
+    def _deletion_offset(self, end_offset: int) -> int:
+        return max(0, end_offset - self.random.choice((0, 3, 20, 200)))
+
+
 class StartOffsetWatcher(ScriptedClient):
     """Describes the start offsets of all groups, again and again."""
 
@@ -198,7 +205,7 @@ class SimulatedShareMember(ScriptedClient):
             self._member_id, self._epoch, self._assigned = f"{self.name}/{number}", _JOIN, []
             self._acquire_mode = self.random.choice((0, _STRICT_LIMIT))
             self._is_greedy = self.random.random() < 0.6
-            while self.world.recovering or self.random.random() > 0.015:
+            while self.world.recovering or self.random.random() > 0.025:
                 yield from self._work()
             yield from self._end()
 

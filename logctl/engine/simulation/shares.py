@@ -1,9 +1,12 @@
 """The simulation of share groups: the simulation of transactions (`transactions.py`) with two share groups as its
 consumers, and a streams group. Every fourth seed has tiered topics.
 
-In the end every group must pass the records that were committed when the nodes had recovered. Then the members
-disconnect, and *memory* is checked: no node keeps a session, a fetch, or a partition that another node leads. The other
-invariants are in `share_invariants.py`, `streams_members.py` and `coordinator_invariants.py`.
+In the end every group must pass the records that were committed when the nodes had recovered, and every task must run.
+Most invariants are in `share_invariants.py`, `streams_members.py` and `coordinator_invariants.py`. Two look into the
+nodes, because a restart repairs what clients would notice:
+
+- *expiry*: every locked record has a timer, or a write under way;
+- *memory*: once the members have disconnected, no node keeps a session, a fetch, or a partition that it does not lead.
 """
 
 from __future__ import annotations
@@ -17,6 +20,7 @@ from unittest.mock import patch
 from logctl.engine.broker.groups.names import OFFSETS_TOPIC
 from logctl.engine.broker.shares.leader.fetching import ShareFetching
 from logctl.engine.broker.shares.leader.partition import SharePartition
+from logctl.engine.broker.shares.leader.spans import ACQUIRED
 from logctl.engine.broker.shares.state import client as state_client
 from logctl.engine.simulation.client_ledger import Partition, ensure
 from logctl.engine.simulation.clients import SimulatedClient
@@ -26,13 +30,13 @@ from logctl.engine.simulation.share_clients import (
     HEARTBEAT_MS,
     SESSION_TIMEOUT_MS,
     BurstProducer,
+    ShareOperator,
     ShareTopicKeeper,
     SimulatedShareMember,
     StartOffsetWatcher,
 )
 from logctl.engine.simulation.share_invariants import LOCK_MS, ShareLedger, SimulatedShareGroup
-from logctl.engine.simulation.storage_clients import StorageOperator
-from logctl.engine.simulation.streams_members import SimulatedStreamsMember
+from logctl.engine.simulation.streams_members import SimulatedStreamsMember, idle_tasks
 from logctl.engine.simulation.transaction_clients import TransactionWriter
 from logctl.engine.simulation.transactions import TransactionSimulation
 from logctl.tier.names import URL_SETTING
@@ -61,6 +65,7 @@ _TIERED: Final = {
     "remote.log.manager.task.interval.ms": "300",
 }
 _SEEDS_WITH_TIERING: Final = 4
+_LOCK_CHECK_S: Final = 0.2
 _REST_S: Final = 1.0
 
 
@@ -72,6 +77,7 @@ class ShareSimulation(TransactionSimulation):
         choose = Random(f"shares {seed}").choice
         self.is_tiered = seed % _SEEDS_WITH_TIERING == _SEEDS_WITH_TIERING - 1
         self._state_timeout_ms = choose((300, 300, 1500, state_client.TIMEOUT_MS))
+        self._lock_checks_s: dict[int, float] = {}
         self._end_offsets: dict[Partition, int] = {}
         settings = {
             **_SETTINGS,
@@ -96,7 +102,7 @@ class ShareSimulation(TransactionSimulation):
             SimulatedShareGroup("uncommitted", False, not has_queue, self.random.choice((2, 3, 5))),
         ]
         self.ledger.groups = {group.name: group for group in groups}
-        self.reassigner = StorageOperator(self, "operator", self.node_ids)
+        self.reassigner = ShareOperator(self, "operator", self.node_ids)
         self.reassigner.change_probability = self.random.choice((0.05, 0.2, 0.6))
         self.streams_members = [SimulatedStreamsMember(self, f"streams-{number}") for number in (1, 2, 3)]
         return [
@@ -126,6 +132,11 @@ class ShareSimulation(TransactionSimulation):
         for replica in machine.node.broker.replicas:
             if replica.is_leader:
                 self.ledger.note_leader(machine.node_id, machine.starts, replica)
+        leader = machine.node.broker.share_leader
+        if leader is not None and self.time() >= self._lock_checks_s.get(machine.node_id, 0):
+            self._lock_checks_s[machine.node_id] = self.time() + _LOCK_CHECK_S
+            for partition in leader.partitions.values():
+                _check_locks(partition)
         super().node_ticked(machine)
 
     def _late_clients(self) -> str:
@@ -133,7 +144,7 @@ class ShareSimulation(TransactionSimulation):
         self._end_offsets = self._end_offsets or self.ledger.end_offsets()
         if not self._end_offsets:
             return "no record was committed"
-        return self.ledger.backlog(self._end_offsets) or super()._late_clients()
+        return self.ledger.backlog(self._end_offsets) or idle_tasks(self) or super()._late_clients()
 
     def _last_comparison(self) -> None:
         self.ledger.check_histories()
@@ -158,3 +169,13 @@ class ShareSimulation(TransactionSimulation):
         for broker in (broker for broker in brokers if broker.share_leader is not None):
             ensure(not broker.share_leader.sessions, f"memory: node {broker.node_id} keeps a session without a client")
         compare()
+
+
+def _check_locks(partition: SharePartition) -> None:
+    for span in partition.window.spans if partition.window is not None else ():
+        if span.state == ACQUIRED:
+            has_timer = partition.timer_ms is not None and partition.timer_ms <= span.deadline_ms
+            ensure(
+                has_timer if span.is_locked else partition._changes_under_way > 0,
+                f"expiry: the offsets {span.first}..{span.last} of {partition.key} stay locked for ever",
+            )

@@ -7,7 +7,8 @@ a deposed coordinator answers does not extend the session.
 
 from __future__ import annotations
 
-from itertools import count
+from itertools import count, groupby
+from operator import itemgetter
 from typing import Any, Final, Protocol
 
 from logctl.engine.simulation.client_ledger import ensure
@@ -25,8 +26,13 @@ from logctl.wire.messages.streams_group_heartbeat import (
 )
 
 _COORDINATOR: Final = CoordinatorOf(GROUP, "app")
-_SUBTOPOLOGY: Final = "0"
-_TOPOLOGY: Final = Topology(0, [Subtopology(_SUBTOPOLOGY, [BASE_TOPIC], [], [TopicInfo(CHANGELOG_TOPIC)])])
+_TOPOLOGY: Final = Topology(
+    0,
+    [
+        Subtopology("stateful", [BASE_TOPIC], [], [TopicInfo(CHANGELOG_TOPIC)]),
+        *(Subtopology(f"stateless-{number}", [BASE_TOPIC]) for number in (1, 2)),
+    ],
+)
 _JOIN: Final = 0
 _LEAVE: Final = -1
 _SESSION_S: Final = SESSION_TIMEOUT_MS / 1000 / 1.02 - 0.002
@@ -34,6 +40,9 @@ _SESSION_S: Final = SESSION_TIMEOUT_MS / 1000 / 1.02 - 0.002
 _REBALANCE_TIMEOUT_MS: Final = 3_600_000
 """Longer than a run: a member cannot know when a revocation began whose response was lost."""
 _NOT_A_MEMBER: Final = frozenset({errors.UNKNOWN_MEMBER_ID, errors.FENCED_MEMBER_EPOCH, errors.GROUP_ID_NOT_FOUND})
+
+Tasks = set[tuple[str, int]]
+"""Subtopology and partition."""
 
 
 class StreamsContext(ShareContext, Protocol):
@@ -46,20 +55,19 @@ class StreamsContext(ShareContext, Protocol):
 
 
 class SimulatedStreamsMember(ScriptedClient):
-    """A series of members, each in a process of its own. `active`: the partitions whose tasks the member runs, as long
+    """A series of members, each in a process of its own. `active`: the tasks that the member runs, as long
     as its session lasts."""
 
     world: StreamsContext
 
     def __init__(self, world: StreamsContext, name: str) -> None:
         super().__init__(world, name)
-        self.active: set[int] = set()
+        self.active: Tasks = set()
         self.session_end_s = 0.0
-        self.activations = 0
         self._member_id = name
         self._epoch = _JOIN
-        self._assigned: set[int] = set()
-        self._standby: set[int] = set()
+        self._assigned: Tasks = set()
+        self._standby: Tasks = set()
 
     def script(self) -> Script[None]:
         while BASE_TOPIC not in self.world.ledger.topics:
@@ -102,8 +110,7 @@ class SimulatedStreamsMember(ScriptedClient):
             self._check_owners()
 
     def _take_tasks(self, response: Any) -> None:
-        self._assigned, self._standby = _partitions(response.active_tasks), _partitions(response.standby_tasks)
-        self.activations += len(self._assigned - self.active)
+        self._assigned, self._standby = _tasks(response.active_tasks), _tasks(response.standby_tasks)
         self.active |= self._assigned
         self.note("assigned", f"{sorted(self._assigned)}, standby {sorted(self._standby)} in epoch {self._epoch}")
 
@@ -114,9 +121,17 @@ class SimulatedStreamsMember(ScriptedClient):
                 ensure(not common, f"one owner: {self.name} and {other.name} both run the active tasks {common}")
 
 
-def _task_ids(partitions: set[int]) -> list[TaskIds]:
-    return [TaskIds(_SUBTOPOLOGY, sorted(partitions))] if partitions else []
+def idle_tasks(world: StreamsContext) -> str:
+    """Says how many tasks no member runs; empty when all run."""
+    members = [member for member in world.streams_members if world.time() < member.session_end_s]
+    running = {task for member in members for task in member.active}
+    idle = len(_TOPOLOGY.subtopologies) * world.ledger.topics[BASE_TOPIC].partitions - len(running)
+    return f"{idle} tasks of the streams group have no owner" if idle else ""
 
 
-def _partitions(tasks: list[TaskIds]) -> set[int]:
-    return {partition for task_ids in tasks for partition in task_ids.partitions}
+def _task_ids(tasks: Tasks) -> list[TaskIds]:
+    return [TaskIds(name, [task[1] for task in run]) for name, run in groupby(sorted(tasks), itemgetter(0))]
+
+
+def _tasks(listed: list[TaskIds]) -> Tasks:
+    return {(task_ids.subtopology_id, partition) for task_ids in listed for partition in task_ids.partitions}

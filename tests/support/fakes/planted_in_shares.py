@@ -10,8 +10,9 @@ from support.fakes.planted import Plant
 from logctl.engine.broker.groups.share.group import ShareGroup
 from logctl.engine.broker.groups.streams import reconcile
 from logctl.engine.broker.groups.streams.group import StreamsGroup
+from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.broker.shares.dead_letters import DeadLetterWriter
-from logctl.engine.broker.shares.leader import window
+from logctl.engine.broker.shares.leader import partition, window
 from logctl.engine.broker.shares.leader.fetching import ShareFetching
 from logctl.engine.broker.shares.leader.log_reader import LogExcerpt
 from logctl.engine.broker.shares.leader.partition import SharePartition
@@ -19,6 +20,7 @@ from logctl.engine.broker.shares.leader.share_leader import ShareLeader
 from logctl.engine.broker.shares.leader.spans import ACKNOWLEDGED, ARCHIVED, AVAILABLE, Span
 from logctl.engine.broker.shares.leader.window import ShareWindow
 from logctl.engine.broker.shares.state.shard import ShareStateShard
+from logctl.wire.stored.streams_group_topology import StreamsGroupTopologyKey
 
 
 def answers_an_acknowledgement_before_its_write(patch: pytest.MonkeyPatch) -> None:
@@ -61,20 +63,22 @@ def skips_the_delivery_limit_after_a_failed_write(patch: pytest.MonkeyPatch) -> 
 
 
 def revives_records_below_the_log_start(patch: pytest.MonkeyPatch) -> None:
-    """KAFKA-19476: a release below the log's start moves the window back, and each start offset is followed once."""
-    genuine_trim, genuine_store = ShareWindow.trim, SharePartition._on_stored
-
-    def on_stored(self: SharePartition, share_window: Any, spans: list[Span], *arguments: Any) -> None:
-        genuine_store(self, share_window, spans, *arguments)
-        if any(span.state == AVAILABLE and span.first < self.replica.log.start_offset for span in spans):
-            share_window.followed_offset = self.replica.log.start_offset
+    """KAFKA-19476: records that were lent before the log's start passed them return, while their segment exists."""
+    genuine_trim, genuine_read = ShareWindow.trim, partition.read_log
 
     def trim(self: ShareWindow, log_start_offset: int) -> None:
-        if log_start_offset != getattr(self, "followed_offset", None):
-            genuine_trim(self, log_start_offset)
+        genuine_trim(self, min([log_start_offset, *(span.first for span in self.spans if span.count == 1)]))
 
-    patch.setattr(SharePartition, "_on_stored", on_stored)
+    def read_log(broker: Any, replica: Any, offset: int, limits: Any) -> LogExcerpt | None:
+        log = replica.log
+        if not log.history.bases[0] <= offset < log.start_offset or limits.is_committed:
+            return genuine_read(broker, replica, offset, limits)
+        found = log.history.read(offset, 1, replica.high_watermark, True)
+        records = FileRange(found.file, found.position, found.length)
+        return LogExcerpt(broker, replica, records, (offset, replica.high_watermark - 1), None)
+
     patch.setattr(ShareWindow, "trim", trim)
+    patch.setattr(partition, "read_log", read_log)
 
 
 def delivers_whole_batches_to_the_last(patch: pytest.MonkeyPatch) -> None:
@@ -103,11 +107,9 @@ def keeps_partitions_that_moved_away(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(ShareLeader, "apply", lambda self, delta: None)
 
 
-def releases_the_records_of_all_members(patch: pytest.MonkeyPatch) -> None:
-    def release(self: ShareWindow, member_id: str, rules: Any) -> list[Span]:
-        return window._release([span for span in self.spans if span.is_locked], rules)
-
-    patch.setattr(ShareWindow, "release", release)
+def expires_locks_early(patch: pytest.MonkeyPatch) -> None:
+    genuine = ShareLeader.rules_of
+    patch.setattr(ShareLeader, "rules_of", lambda self, group_id: genuine(self, group_id)._replace(lock_ms=100))
 
 
 def lends_locked_records(patch: pytest.MonkeyPatch) -> None:
@@ -179,8 +181,13 @@ def writes_no_record_of_initialized_topics(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(ShareGroup, "write_inventory", lambda self, result, *rest: genuine(self, type(result)(0), *rest))
 
 
-def forgets_the_topology_when_loading(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(StreamsGroup, "replay_own", lambda self, key, value: None)
+def writes_no_record_of_the_topology(patch: pytest.MonkeyPatch) -> None:
+    genuine = StreamsGroup.write
+
+    def write(self: StreamsGroup, result: Any, key: Any, value: Any) -> None:
+        genuine(self, type(result)(0) if isinstance(key, StreamsGroupTopologyKey) else result, key, value)
+
+    patch.setattr(StreamsGroup, "write", write)
 
 
 def assigns_tasks_before_they_are_revoked(patch: pytest.MonkeyPatch) -> None:
@@ -192,20 +199,18 @@ class Search(NamedTuple):
 
     beginning: str
     first_seed: int = 0
-    nodes: int = 1
 
 
-STUCK = "liveness: the simulated cluster has not recovered 40 s after the last injected fault: share group"
 SHARES: dict[Plant, Search] = {
     answers_an_acknowledgement_before_its_write: Search("settled:"),
     expires_a_lock_after_its_acknowledgement: Search("settled:"),
-    keeps_a_record_locked_after_a_failed_write: Search(STUCK),
-    skips_the_delivery_limit_after_a_failed_write: Search("count:"),
-    revives_records_below_the_log_start: Search(STUCK),
+    keeps_a_record_locked_after_a_failed_write: Search("expiry:", 1),
+    skips_the_delivery_limit_after_a_failed_write: Search("count:", 1),
+    revives_records_below_the_log_start: Search("settled:"),
     delivers_whole_batches_to_the_last: Search("alone:"),
-    keeps_finished_fetches: Search("memory:"),
-    keeps_partitions_that_moved_away: Search("memory:"),
-    releases_the_records_of_all_members: Search("held:"),
+    keeps_finished_fetches: Search("memory:", 1),
+    keeps_partitions_that_moved_away: Search("memory:", 1),
+    expires_locks_early: Search("held:"),
     lends_locked_records: Search("exclusive:"),
     archives_released_records_when_loading: Search("delivered:"),
     forgets_delivery_counts_when_loading: Search("count:"),
@@ -215,6 +220,6 @@ SHARES: dict[Plant, Search] = {
     writes_a_letter_too_many: Search("dead letter:"),
     trims_snapshots_that_are_needed: Search("replay:"),
     writes_no_record_of_initialized_topics: Search("replay:"),
-    forgets_the_topology_when_loading: Search("replay:"),
+    writes_no_record_of_the_topology: Search("replay:"),
     assigns_tasks_before_they_are_revoked: Search("one owner:"),
 }
