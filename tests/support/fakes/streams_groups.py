@@ -13,7 +13,7 @@ from logctl.engine.broker.groups.streams.checks import check_request
 from logctl.engine.broker.groups.streams.group import StreamsGroup
 from logctl.engine.broker.groups.streams.heartbeat import StreamsRules
 from logctl.engine.broker.groups.streams.tasks import NO_TASKS, TasksByRole
-from logctl.engine.broker.groups.streams.topology import StreamsStatus
+from logctl.engine.broker.groups.streams.topology import StreamsStatusCode
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.streams_group_heartbeat import (
@@ -70,7 +70,7 @@ def assigned(response: Any) -> TasksByRole | None:
 
 
 def statuses(response: Any) -> list[str]:
-    return [StreamsStatus(status.status_code).name for status in response.status]
+    return [StreamsStatusCode(status.status_code).name for status in response.status]
 
 
 class StreamsStage(Stage):

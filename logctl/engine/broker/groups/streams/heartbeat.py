@@ -25,7 +25,7 @@ from logctl.engine.broker.groups.streams.member import UNREVOKED, StreamsGroupMe
 from logctl.engine.broker.groups.streams.reconcile import check_state, next_step
 from logctl.engine.broker.groups.streams.sticky import TaskCandidate, assign_tasks
 from logctl.engine.broker.groups.streams.tasks import NO_TASKS, Task, TasksByRole
-from logctl.engine.broker.groups.streams.topology import ConfiguredTopology, GroupTopology, StreamsStatus, configure
+from logctl.engine.broker.groups.streams.topology import ConfiguredTopology, GroupTopology, StreamsStatusCode, configure
 from logctl.engine.broker.groups.streams.views import endpoint_table
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -387,17 +387,19 @@ def _statuses(group: StreamsGroup, reading: _Reading, version: int, delay: str |
     own_epoch, epoch = reading.metadata.topology_epoch, reading.topology.epoch
     if own_epoch < epoch:
         detail = f"The member's topology epoch {own_epoch} is behind the group's topology epoch {epoch}."
-        statuses.append(StreamsStatus.STALE_TOPOLOGY.saying(detail))
+        statuses.append(StreamsStatusCode.STALE_TOPOLOGY.saying(detail))
     if delay is not None:
-        statuses.append(StreamsStatus.ASSIGNMENT_DELAYED.saying(f"Assignment delayed due to the configured {delay}."))
+        statuses.append(
+            StreamsStatusCode.ASSIGNMENT_DELAYED.saying(f"Assignment delayed due to the configured {delay}.")
+        )
     if reading.configured.obstacle is not None:
-        statuses.append(StreamsStatus.saying(*reading.configured.obstacle))
+        statuses.append(StreamsStatusCode.saying(*reading.configured.obstacle))
     if group.shutdown_requester is not None:
         detail = (
             f"Streams group member {group.shutdown_requester} encountered a fatal error and requested a shutdown for "
             "the entire application."
         )
-        statuses.append(StreamsStatus.SHUTDOWN_APPLICATION.saying(detail))
+        statuses.append(StreamsStatusCode.SHUTDOWN_APPLICATION.saying(detail))
     if version >= 1 and _TAGS in group.assignment_configs:
         present = {tag.key for tag in reading.metadata.client_tags}
         missing = [key for key in group.assignment_configs[_TAGS].split(",") if key not in present]
@@ -406,5 +408,5 @@ def _statuses(group: StreamsGroup, reading: _Reading, version: int, delay: str |
                 f"Missing required client tags for rack-aware standby assignment: [{', '.join(missing)}]. Configure "
                 "them via 'client.tag.<tagKey>' in your Streams config."
             )
-            statuses.append(StreamsStatus.MISSING_CLIENT_TAGS.saying(detail))
+            statuses.append(StreamsStatusCode.MISSING_CLIENT_TAGS.saying(detail))
     return statuses

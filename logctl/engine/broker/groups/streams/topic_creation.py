@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine.broker.groups.streams.topology import StreamsStatus
+from logctl.engine.broker.groups.streams.topology import StreamsStatusCode
 from logctl.engine.broker.request import Request
 from logctl.security.acl import AclOperation
 from logctl.wire import errors
@@ -43,7 +43,7 @@ class InternalTopicCreator:
     ) -> None:
         """Ask the controller for the missing topics, and add what prevents their creation to the response's status."""
         status = next(
-            entry for entry in response.status or () if entry.status_code == StreamsStatus.MISSING_INTERNAL_TOPICS
+            entry for entry in response.status or () if entry.status_code == StreamsStatusCode.MISSING_INTERNAL_TOPICS
         )
         names = [topic.name for topic in topics]
         forbidden = [name for name in names if not self._broker.may_with_topic(heartbeat, AclOperation.CREATE, name)]

@@ -23,7 +23,7 @@ from logctl.wire.offsets_topic import java_hash
 _NAMED_TOPICS: Final = 3
 
 
-class StreamsStatus(IntEnum):
+class StreamsStatusCode(IntEnum):
     """The status codes of a heartbeat's response."""
 
     STALE_TOPOLOGY = 0
@@ -70,7 +70,7 @@ class ConfiguredTopology:
     task_counts: Mapping[str, int] = field(default_factory=dict)
     partition_counts: Mapping[str, int] = field(default_factory=dict)
     missing_topics: tuple[TopicInfo, ...] = ()
-    obstacle: tuple[StreamsStatus, str] | None = None
+    obstacle: tuple[StreamsStatusCode, str] | None = None
 
 
 class _WrongCount(Exception):
@@ -125,11 +125,11 @@ def configure(topology: GroupTopology, existing: Mapping[str, int]) -> Configure
     absent = sorted({name for part in parts for name in part.source_topics if name not in existing})
     if absent:
         detail = f"Source topics {_summary(absent)} are missing."
-        return ConfiguredTopology(obstacle=(StreamsStatus.MISSING_SOURCE_TOPICS, detail))
+        return ConfiguredTopology(obstacle=(StreamsStatusCode.MISSING_SOURCE_TOPICS, detail))
     try:
         return _configure(parts, existing)
     except _WrongCount as wrong:
-        return ConfiguredTopology(obstacle=(StreamsStatus.INCORRECTLY_PARTITIONED_TOPICS, str(wrong)))
+        return ConfiguredTopology(obstacle=(StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS, str(wrong)))
 
 
 def _configure(parts: list[Subtopology], existing: Mapping[str, int]) -> ConfiguredTopology:
@@ -166,7 +166,7 @@ def _configure(parts: list[Subtopology], existing: Mapping[str, int]) -> Configu
     if not missing:
         return ConfiguredTopology(task_counts, counts)
     detail = f"Internal topics are missing: {_summary([topic.name for topic in missing])}"
-    return ConfiguredTopology(task_counts, counts, missing, (StreamsStatus.MISSING_INTERNAL_TOPICS, detail))
+    return ConfiguredTopology(task_counts, counts, missing, (StreamsStatusCode.MISSING_INTERNAL_TOPICS, detail))
 
 
 def with_count(topic: TopicInfo, partitions: int) -> TopicInfo:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from support.fakes.streams_groups import subtopology
 
-from logctl.engine.broker.groups.streams.topology import GroupTopology, StreamsStatus, check_topology, configure
+from logctl.engine.broker.groups.streams.topology import GroupTopology, StreamsStatusCode, check_topology, configure
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.streams_group_heartbeat import CopartitionGroup, Subtopology, TopicInfo
@@ -27,7 +27,7 @@ def test_counts_follow_the_largest_input_through_a_chain_in_any_order():
     )
     result = configured(*parts, first=5)
     assert [(topic.name, topic.partitions) for topic in result.missing_topics] == [("log", 5), ("second", 5)]
-    assert result.obstacle[0] == StreamsStatus.MISSING_INTERNAL_TOPICS
+    assert result.obstacle[0] == StreamsStatusCode.MISSING_INTERNAL_TOPICS
     ready = configured(*parts, first=5, second=5, log=5)
     assert (ready.obstacle, ready.task_counts) == (None, {"0": 5, "1": 5, "2": 5})
 
@@ -68,13 +68,13 @@ def test_counts_are_derived_in_the_order_of_apache_kafka():
 )
 def test_wrong_counts_are_named_and_nothing_is_created(part, existing, named):
     result = configured(part, **existing)
-    assert (result.obstacle[0], result.missing_topics) == (StreamsStatus.INCORRECTLY_PARTITIONED_TOPICS, ())
+    assert (result.obstacle[0], result.missing_topics) == (StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS, ())
     assert named in result.obstacle[1]
 
 
 def test_missing_sources_come_first_and_three_are_named():
     result = configured(subtopology("0", ["e", "d", "two", "c", "b", "a"], stores=["log"]))
-    assert (result.obstacle[0], result.missing_topics) == (StreamsStatus.MISSING_SOURCE_TOPICS, ())
+    assert (result.obstacle[0], result.missing_topics) == (StreamsStatusCode.MISSING_SOURCE_TOPICS, ())
     assert "a, b, c and 2 additional" in result.obstacle[1]
 
 
