@@ -23,7 +23,7 @@ _MARKERS: Final = 2
 _Position = tuple[str, int, int | None]
 
 
-class GroupEvidence(NamedTuple):
+class GroupReadings(NamedTuple):
     """The fields of `Evidence` that are about groups."""
 
     backlogs: Sequence[Backlog] = ()
@@ -38,12 +38,12 @@ class BacklogReader:
         self._monitor = monitor or LagMonitor(GroupSelection())
         self._records: dict[_Position, tuple[int | None, int]] = {}
 
-    def read(self, cluster: Cluster, deadline: Deadline) -> GroupEvidence:
+    def read(self, cluster: Cluster, deadline: Deadline) -> GroupReadings:
         groups: list[GroupLag] = self._monitor.look(cluster, deadline, False, commit_times=True).groups
         lagging = [group for group in groups if group.total or group.group.kind == SHARE]
         backlogs = [backlog for backlog in map(self._backlog, lagging) if backlog.partitions]
         shares = [group.group.name for group in groups if group.group.kind == SHARE]
-        return GroupEvidence(
+        return GroupReadings(
             self._with_ages(cluster, backlogs, {group.group.name: group for group in lagging}, deadline),
             list(filter(_is_unassigned, groups)),
             dead_letter_topics(cluster, shares, deadline),

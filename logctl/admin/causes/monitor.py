@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.causes.backlogs import BacklogReader, GroupEvidence
+from logctl.admin.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.emergency_limits import EmergencyLimitReader
@@ -53,7 +53,7 @@ class CauseMonitor:
         self._quotas = QuotaReader()
         self._emergency_limits = EmergencyLimitReader()
         self._reuse = Reuse()
-        self._groups = GroupEvidence()
+        self._groups = GroupReadings()
         self._retention: Mapping[str, RetentionRules] = {}
         self._tiered_sizes: Mapping[tuple[str, int], int] = {}
         self._limits_seen_ms: dict[tuple[str, int], int] = {}
@@ -93,7 +93,7 @@ class CauseMonitor:
 
     def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
-        self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupEvidence(), {}, {}, False
+        self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
         if down_brokers(view) & view.brokers.keys():
             return
         with suppress(LogctlError), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
-from logctl.admin.groups.streams_status import StreamsStatus, read_statuses, repartition_topics
+from logctl.admin.groups.streams_status import TopologyStatus, read_statuses, repartition_topics
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
@@ -134,7 +134,7 @@ class GroupLag(NamedTuple):
 
     group: Group
     partitions: tuple[PartitionLag, ...]
-    statuses: tuple[StreamsStatus, ...] = ()
+    statuses: tuple[TopologyStatus, ...] = ()
 
     @property
     def total(self) -> int | None:
@@ -346,7 +346,7 @@ def _lag(
     readers: Mapping[TopicPartition, Member],
     ends: Edges,
     cluster: Cluster,
-    statuses: tuple[StreamsStatus, ...],
+    statuses: tuple[TopologyStatus, ...],
 ) -> GroupLag:
     rows: list[PartitionLag] = []
     without = by_topic(place for place in readers if place in cluster.leaders)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 from logctl.admin.groups.lag_words import Level, Word, level_of, remedy_of, word_of
 from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
+    DETAIL_COLUMNS,
     FIGURE_COLUMNS,
     WINDOW_COLUMNS,
     ShareFigures,
@@ -147,7 +148,7 @@ LAG = Listing(
             plain("TOTAL-LAG", "total_lag"),
             plain("MEMBERS", "member_count"),
         ),
-        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS),
+        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS),
         plain_columns=lambda group: _OF_WINDOWS if any(map(figure_texts, group["partitions"])) else None,
     ),
     OfCluster,

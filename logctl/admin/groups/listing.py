@@ -11,7 +11,7 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.streams_status import StreamsStatus
+    from logctl.admin.groups.streams_status import TopologyStatus
     from logctl.client.admin.group_kinds import Group, Member
     from logctl.client.admin.groups import GroupOverview
 
@@ -117,7 +117,13 @@ def _tasks(title: str, role: str) -> Column:
     return Column(title, cell, wide=True, prose=True)
 
 
-_TASK_COLUMNS = (_tasks("ACTIVE-TASKS", "active"), _tasks("STANDBY-TASKS", "standby"), _tasks("WARMUP-TASKS", "warmup"))
+_TASK_COLUMNS = (
+    _tasks("ACTIVE-TASKS", "active"),
+    _tasks("STANDBY-TASKS", "standby"),
+    _tasks("WARMUP-TASKS", "warmup"),
+    Column("PROCESS-ID", lambda member: (member.get("tasks") or {}).get("process_id"), wide=True),
+    Column("ENDPOINT", lambda member: (member.get("tasks") or {}).get("endpoint"), wide=True),
+)
 
 
 def with_tasks(columns: Sequence[Column]) -> list[Column]:
@@ -145,6 +151,7 @@ DESCRIBED = Listing(
             plain("ASSIGNMENT-EPOCH", "assignment_epoch"),
             Column("COORDINATOR", lambda group: group["coordinator"]["id"]),
             Column("COORDINATOR-ADDRESS", lambda group: group["coordinator"]["address"]),
+            Column("STATUSES", lambda group: ",".join(status["code"] for status in group["statuses"]) or None),
         ),
         last_columns=_TASK_COLUMNS,
         plain_columns=lambda group: _OF_STREAMS_MEMBERS if group["type"] == "streams" else None,
@@ -170,7 +177,7 @@ def listed(group: GroupOverview) -> ListedGroup:
     }
 
 
-def described(group: Group, statuses: Sequence[StreamsStatus] = ()) -> DescribedGroup:
+def described(group: Group, statuses: Sequence[TopologyStatus] = ()) -> DescribedGroup:
     broker = group.coordinator
     return {
         "name": group.name,
@@ -186,7 +193,7 @@ def described(group: Group, statuses: Sequence[StreamsStatus] = ()) -> Described
     }
 
 
-def status_items(statuses: Sequence[StreamsStatus]) -> list[GroupStatus]:
+def status_items(statuses: Sequence[TopologyStatus]) -> list[GroupStatus]:
     return [
         {"code": status.code, "detail": status.detail, "topics": list(status.topics), "remedy": status.remedy}
         for status in statuses

@@ -119,3 +119,10 @@ WINDOW_COLUMNS: Final = (
     Column("WINDOW", _window_text, True, True, lambda row: figure_of(row, "window"), spare=DETAIL),
     Column("FRONT", _front_text, wide=True, spare=DETAIL),
 )
+DETAIL_COLUMNS: Final = (
+    _figure("AVAILABLE-AGAIN", "available_again"),
+    _figure("WINDOW-LIMIT", "window_limit"),
+    _figure("SHARED-BY", "members"),
+    Column("FRONT-STATE", lambda row: (figure_of(row, "front") or {}).get("state"), wide=True),
+    Column("FRONT-MEMBER", lambda row: (figure_of(row, "front") or {}).get("member"), wide=True),
+)

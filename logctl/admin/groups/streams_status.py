@@ -29,7 +29,7 @@ _REMEDIES: Final[Mapping[StatusCode, str]] = {
 }
 
 
-class StreamsStatus(NamedTuple):
+class TopologyStatus(NamedTuple):
     code: StatusCode
     detail: str
     topics: tuple[str, ...] = ()
@@ -54,7 +54,7 @@ def repartition_topics(group: Group) -> set[str]:
 
 def read_statuses(
     cluster: Cluster, groups: Mapping[str, Group], deadline: Deadline
-) -> dict[str, tuple[StreamsStatus, ...]]:
+) -> dict[str, tuple[TopologyStatus, ...]]:
     """Return the statuses of the groups that have any. Costs one request if a group is not ready, and else none."""
     names = {topic for group in groups.values() if is_unready(group) for topic in topology_topics(group)}
     counts = {
@@ -66,35 +66,35 @@ def read_statuses(
     return {name: of_group for name, of_group in statuses if of_group}
 
 
-def statuses_of(group: Group, counts: Mapping[str, int]) -> tuple[StreamsStatus, ...]:
+def statuses_of(group: Group, counts: Mapping[str, int]) -> tuple[TopologyStatus, ...]:
     """Return the statuses, the first to put right first. `counts`: the partitions of each topic, 0 for a topic that
     does not exist; a topic of which that is unknown has no entry."""
     statuses = list(_topic_statuses(group, counts)) if is_unready(group) else []
     if stale := [member for member in group.members if member.entry.topology_epoch < group.topology_epoch]:
         clients = listed(sorted({member.sentence for member in stale}))
-        statuses.append(StreamsStatus("stale-topology", f"an older topology runs in {clients}"))
+        statuses.append(TopologyStatus("stale-topology", f"an older topology runs in {clients}"))
     return tuple(statuses)
 
 
-def _topic_statuses(group: Group, counts: Mapping[str, int]) -> Iterator[StreamsStatus]:
+def _topic_statuses(group: Group, counts: Mapping[str, int]) -> Iterator[TopologyStatus]:
     parts = group.subtopologies
     if absent := sorted({topic for part in parts for topic in part.source_topics if counts.get(topic) == 0}):
-        yield StreamsStatus("missing-source-topics", f"missing source topics: {listed(absent)}", tuple(absent))
+        yield TopologyStatus("missing-source-topics", f"missing source topics: {listed(absent)}", tuple(absent))
         return
     if wrong := dict(mismatch for part in parts for mismatch in _mismatches(part, counts)):
         details = (
             f"{topic} has {counted(counts[topic], 'partition')} instead of {needed}" for topic, needed in wrong.items()
         )
-        yield StreamsStatus("incorrectly-partitioned-topics", f"internal topic {listed(details)}", tuple(wrong))
+        yield TopologyStatus("incorrectly-partitioned-topics", f"internal topic {listed(details)}", tuple(wrong))
         return
     for part in parts:
         sources = {topic: counts[topic] for topic in _inputs(part) if counts.get(topic)}
         if len(set(sources.values())) > 1:
             detail = listed(f"{topic} has {count}" for topic, count in sources.items())
             detail = f"topics that may be joined differ in their number of partitions: {detail}"
-            yield StreamsStatus("incorrectly-partitioned-topics", detail, tuple(sources))
+            yield TopologyStatus("incorrectly-partitioned-topics", detail, tuple(sources))
     if absent := sorted({topic for part in parts for topic in _internal(part) if counts.get(topic) == 0}):
-        yield StreamsStatus("missing-internal-topics", f"missing internal topics: {listed(absent)}", tuple(absent))
+        yield TopologyStatus("missing-internal-topics", f"missing internal topics: {listed(absent)}", tuple(absent))
 
 
 def _mismatches(part: Any, counts: Mapping[str, int]) -> Iterator[tuple[str, int]]:

@@ -45,7 +45,7 @@ def _client_ids(kind: str, name: str, session: Session) -> list[str]:
         members = list(members_of(session.cluster, name, session.deadline) or ())
     else:
         by_group = GroupPositions(session).of_topic(name).values()
-        members = [entry.member for partitions in by_group for entry in partitions if entry.member]
+        members = [member for partitions in by_group for entry in partitions for member in entry.members]
     return sorted({member.client_id for member in members})
 
 

@@ -43,6 +43,9 @@ DERIVED = {
     ".brokers": "for topic size --by-broker",
     ".causes": "documents of their own; the rows are the findings",
     ".partitions.lag_rate": "WRITES less READS",
+    ".statuses": "documents of their own; STATUSES has their codes, and REASON their details",
+    ".front": "of group peek, whose rows are the records; group lag has these columns",
+    ".partitions.share.front.offset": "the same as COMMITTED",
     ".instances": "of stream describe, whose rows are the topics",
     ".first_difference": "of mirror verify, whose PROBLEM describes it",
     ".changes": "before and after are documents of their own",
@@ -52,6 +55,7 @@ DERIVED = {
 OF_PARTITIONS = {
     ".time_lag_ms", ".commit_rate", ".produce_rate", ".catch_up_ms", ".reason", ".partition_count", ".unknown_count",
     ".total_uncommitted_lag", ".lag_rate", ".blocked_records", ".blocked_ms", ".remedy", ".partitions.remedy",
+    ".share", ".repartition_lag",
 }  # fmt: skip
 """Of a group with listed partitions: each row has its own, and --summary shows the group's."""
 OF_TIERED_PARTITIONS = {

@@ -13,7 +13,7 @@ from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
 from logctl.admin.groups.lag import Entries, GroupLag, describe_listed, positions_of, share_lag
 from logctl.admin.groups.markers import Position
-from logctl.admin.groups.streams_status import StreamsStatus, read_statuses
+from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
 from logctl.client.admin.group_kinds import SHARE, Group, topics_read
 from logctl.client.admin.partition_offsets import Edges
 from logctl.client.admin.share_windows import ReportedWindow, share_windows
@@ -33,7 +33,7 @@ class GroupCommits(NamedTuple):
     failures: Mapping[str, LogctlError]
     windows: Mapping[str, Mapping[TopicPartition, ReportedWindow]] = MappingProxyType({})
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
-    statuses: Mapping[str, Sequence[StreamsStatus]] = MappingProxyType({})
+    statuses: Mapping[str, Sequence[TopologyStatus]] = MappingProxyType({})
 
 
 class TopicLag(NamedTuple):

@@ -9,7 +9,7 @@ from operator import attrgetter
 from logctl.admin.groups.dead_letters import DeadLetterTopic
 from logctl.admin.groups.lag import GroupLag
 from logctl.admin.groups.share_listing import group_figures
-from logctl.admin.groups.streams_status import StreamsStatus
+from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.client.admin.group_kinds import STREAMS, Group
 from logctl.common.metrics.exposition import Family
 from logctl.services.exporter.model.names import family
@@ -43,7 +43,7 @@ def share_families(lags: Iterable[GroupLag], dead_letter_topics: Mapping[str, De
     return [waiting, in_flight, redelivered, unstarted, usage, deliveries, repeats, usable]
 
 
-def streams_families(groups: Mapping[str, Group], statuses: Mapping[str, Iterable[StreamsStatus]]) -> list[Family]:
+def streams_families(groups: Mapping[str, Group], statuses: Mapping[str, Iterable[TopologyStatus]]) -> list[Family]:
     tasks, faults = family("logctl_streamsgroup_tasks"), family("logctl_streamsgroup_status")
     for name in sorted(name for name, group in groups.items() if group.kind == STREAMS):
         for role in ("active", "standby", "warmup"):

@@ -24,7 +24,7 @@ from logctl.admin.causes.evidence import EmergencyLimits, Evidence, RetentionRul
 from logctl.admin.causes.services import ServiceCode
 from logctl.admin.groups.dead_letters import DeadLetterTopic
 from logctl.admin.groups.lag import GroupLag
-from logctl.admin.groups.streams_status import StreamsStatus
+from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.client.admin.group_kinds import NOWHERE, Group
 from logctl.client.admin.share_windows import ReportedWindow
@@ -161,7 +161,7 @@ def test_a_dead_letter_topic_that_takes_no_records_is_a_cause(fault, expected):
 
 def test_a_streams_group_without_its_source_topic_is_a_cause():
     group = Group("app", "streams", "NotReady", "streams", "", NOWHERE, (MEMBER,))
-    lag = GroupLag(group, (), (StreamsStatus("missing-source-topics", "", ("users",)),))
+    lag = GroupLag(group, (), (TopologyStatus("missing-source-topics", "", ("users",)),))
     [cause] = causes(unassigned_groups=[lag])
     assert (cause["kind"], commands(cause)[0]) == ("group-not-ready", "topic create users")
 
