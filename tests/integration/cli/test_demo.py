@@ -42,6 +42,7 @@ with demo_cluster() as cluster:
     sys.stdin.read()
 """
 ROWS = {
+    "group lag 'packing*'": "IN-FLIGHT",
     "txn list": "ledger-writer",
     "tier status": "access-log",
     "acl list": "User:billing",

@@ -114,11 +114,11 @@ def test_a_classic_group_is_described_with_what_its_members_read(
         assert reader.pop("host").lstrip("/") == "127.0.0.1"
         assert reader == {
             "instance": "desk-7", "type": "classic", "client_id": "billing-1", "epoch": None,
-            "assignment": {pair: [0, 1]}, "target": None, "subscribed": [],
+            "assignment": {pair: [0, 1]}, "target": None, "subscribed": [], "tasks": None,
         }  # fmt: skip
         assert described == {
             "name": group, "type": "classic", "state": "Stable", "protocol_type": "consumer", "assignor": "range",
-            "coordinator": {"id": 1, "address": bootstrap}, "epoch": None, "assignment_epoch": None,
+            "coordinator": {"id": 1, "address": bootstrap}, "epoch": None, "assignment_epoch": None, "statuses": [],
         }  # fmt: skip
 
 
@@ -152,7 +152,7 @@ def test_the_table_has_a_line_about_the_group_and_one_for_each_member(
     assert row.split()[3:] == ["2", f"{pair}(0,1)"]
     assert wide.splitlines()[1].split() == [
         "MEMBER", "INSTANCE", "CLIENT-ID", "HOST", "EPOCH", "PARTITIONS", "ASSIGNMENT", "TARGET", "SUBSCRIBED",
-        "MEMBER-TYPE",
+        "MEMBER-TYPE", "ACTIVE-TASKS", "STANDBY-TASKS", "WARMUP-TASKS", "PROCESS-ID", "ENDPOINT",
     ]  # fmt: skip
     empty = logctl("group", "describe", group)
     assert empty.out == f"group {group}, type classic, state Empty, coordinator 1 ({bootstrap}), members 0\n"
@@ -222,6 +222,8 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
         "reason": "no member owns the partition, and 2 records are unread", "member": "", "host": "",
         "leader_epoch": "",
         "type": "classic", "state": "Empty", "total_lag": "2", "members": "0", "uncommitted_lag": "2", "waits_for": "",
+        "waiting": "", "in_flight": "", "redelivered": "", "window": "", "front": "", "available_again": "",
+        "window_limit": "", "shared_by": "", "front_state": "", "front_member": "",
     }  # fmt: skip
     assert logctl("group", "lag", group, "--no-headers").out.splitlines()[2].split()[:5] == [pair, "0", "1", "3", "2"]
 

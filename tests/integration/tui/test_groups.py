@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 from support.clients.committed import Committed
+from support.clients.share_worker import share_worker
 from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.dashboard import dashboard
@@ -22,7 +23,11 @@ RECORDS = 50
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2"}
+    settings = {
+        "group.initial.rebalance.delay.ms": "0",
+        "offsets.topic.num.partitions": "2",
+        "share.coordinator.state.topic.num.partitions": "1",
+    }
     with running_node(tmp_path_factory.mktemp("node"), settings) as running:
         assert run_command("topic", "create", "orders", "-y", "-b", running.address).code == 0
         lines = b"".join(b"%d\n" % number for number in range(RECORDS))
@@ -48,6 +53,17 @@ def test_the_group_that_is_behind_is_first_and_is_reset(node):
         dash.press("enter")
         dash.wait_until_gone("stopped")
     assert Committed(node.address, "shipping").look() == {0: RECORDS}
+
+
+def test_the_partitions_of_a_share_group_get_the_columns_of_a_queue_once_a_member_fetches(node):
+    reset = "config", "set", "--group", "jobs", "share.auto.offset.reset=earliest", "-y", "-b", node.address
+    assert run_command(*reset).code == 0
+    with share_worker(node.address, "jobs", "orders") as worker, dashboard(node.address, "lag", "jobs") as dash:
+        dash.wait_for("no start offset yet")
+        worker.acquire(3)
+        dash.wait_for("IN-FLIGHT")
+        assert [(row["WAITING"], row["IN-FLIGHT"]) for row in dash.rows()] == [("47", "3")]
+    assert run_command("group", "delete", "jobs", "-y", "-b", node.address).code == 0
 
 
 def test_partitions_and_members_of_a_group_are_opened(node):
