@@ -29,7 +29,7 @@ from logctl.client.link import Address
 from logctl.client.names import check_name, is_internal
 from logctl.client.positions import TopicPartition
 from logctl.client.read_errors import UnreadableBatch, may_pass, partition_text, read_refusal
-from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, leaderless
+from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
 from logctl.client.share_member import PartitionById, ShareMember, need_share_groups
 from logctl.client.share_session import LeaderSession, ShareOutcome, acquired_in, outcome_ranges
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
@@ -38,7 +38,8 @@ from logctl.wire.errors import WireError
 from logctl.wire.records import Record
 
 _ROUND_WAIT_S: Final = 0.4
-_UNASSIGNED_PAUSE_S: Final = 0.1
+_UNASSIGNED_STEP_S: Final = 0.02
+"""A member without partitions sends heartbeats at once, and then with pauses that grow by this, up to a second."""
 _BRIEF_S: Final = 5.0
 """For requests that must not keep the consumer from its records."""
 _RENEW_AFTER: Final = 1 / 3
@@ -95,6 +96,7 @@ class ShareConsumer:
         self._round_error: LogctlError | None = None
         self._trouble: Deadline | None = None
         self._backoff = Backoff()
+        self._unassigned_s = 0.0
         self._metadata_age = Deadline(0.0)
         self._holder: LeaderSession | None = None
         self._held: dict[TopicPartition, tuple[PartitionById, set[int]]] = {}
@@ -152,7 +154,7 @@ class ShareConsumer:
         routes: dict[Address, set[PartitionById]] = {}
         named = {(self._names[key[0]], key[1]): key for key in self.assignment if key[0] in self._names}
         if len(named) < len(self.assignment):  # the broker's metadata is behind the coordinator's
-            self._note(read_refusal((", ".join(sorted(self.topics)), 0), errors.UNKNOWN_TOPIC_ID))
+            self._note(refusal(f"a topic of share group {self.group}", errors.UNKNOWN_TOPIC_ID))
         for node, partitions in cluster.by_leader(named).items():
             if node < 0:
                 self._note(leaderless(partitions), is_leaderless=True)
@@ -173,8 +175,8 @@ class ShareConsumer:
         self.empty_rounds = self.empty_rounds + 1 if is_empty and self.assignment and error is None else 0
         if error is None or not is_empty:
             self._trouble, self._backoff = None, Backoff()
-            if not self.assignment:
-                time.sleep(_UNASSIGNED_PAUSE_S)
+            self._unassigned_s = 0.0 if self.assignment else min(1.0, self._unassigned_s + _UNASSIGNED_STEP_S)
+            time.sleep(self._unassigned_s)
             return
         self._trouble = self._trouble or Deadline(self._timeout_s)
         if self._trouble.expired:

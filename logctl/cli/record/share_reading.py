@@ -100,13 +100,14 @@ class ShareReading:
         session, consumer = self._session, self._consumer
         check_allowed(session, "group.read", f"read topics as a member of share group {consumer.group}")
         self._partitions = consumer.check(session.deadline)
-        skipped = self._skipped_topics()
+        notes = self._start_notes()
         output.write_bytes(head, at_once=True)
         with self.interrupts:
             try:
                 if self._options.at_most != 0:
                     consumer.heartbeat()
-                    self._explain_start(skipped)
+                    for sentence in notes:
+                        output.note(sentence)
                     self._read(text_of)
             finally:
                 consumer.close()
@@ -222,30 +223,28 @@ class ShareReading:
             return fetch_start_offsets(consumer.coordinators, [consumer.group], failures, deadline).get(consumer.group)
         return None
 
-    def _skipped_topics(self) -> list[str]:
-        """Returns the topics whose records the group passes over, because it begins to read them at their end."""
-        cluster, deadline = self._session.cluster, Deadline(self._session.timeout_s)
+    def _start_notes(self) -> list[str]:
+        """Returns what to say if the group will pass over records, because it begins to read a topic at its end."""
+        cluster, group, deadline = self._session.cluster, self._consumer.group, Deadline(self._session.timeout_s)
         starts = self._start_offsets()
         if starts is None or not (new := [partition for partition in self._partitions if partition not in starts]):
             return []
-        try:
-            [setting] = describe_settings(cluster, Entity("group", self._consumer.group), deadline, [_START_SETTING])
-            held = ranges(cluster, new, False, deadline) if setting.value == "latest" else {}
-        except (LogctlError, ValueError):
+        start, topics = None, []
+        with suppress(LogctlError, ValueError):  # a member needs no right to read the group's settings
+            [setting] = describe_settings(cluster, Entity("group", group), deadline, [_START_SETTING])
+            start = setting.value
+        with suppress(LogctlError):
+            held = ranges(cluster, new, False, deadline) if start in ("latest", None) else {}
+            topics = sorted({topic for (topic, _), span in held.items() if span.end > span.first})
+        if not topics:
             return []
-        return sorted({topic for (topic, _), span in held.items() if span.end > span.first})
-
-    def _explain_start(self, topics: list[str]) -> None:
-        if topics:
-            group, options = quote(self._consumer.group), " ".join(f"--topic {topic}" for topic in topics)
-            output.note(
-                f"share group {self._consumer.group} is new in {', '.join(topics)}, and starts behind the last record"
-            )
-            output.note(
-                f"hint: for the older records, stop the members and run `logctl group reset {group} {options} "
-                f"--to-earliest`; before a group's first read, `logctl config set --group GROUP "
-                f"{_START_SETTING}=earliest` does the same"
-            )
+        unless = "" if start else f", unless its {_START_SETTING} says otherwise"
+        reset = f"logctl group reset {quote(group)} {' '.join(f'--topic {topic}' for topic in topics)} --to-earliest"
+        return [
+            f"share group {group} is new in {', '.join(topics)}, and starts after the last record{unless}",
+            f"hint: for the older records, stop the members and run `{reset}`; before a group's first read, "
+            f"`logctl config set --group GROUP {_START_SETTING}=earliest` does the same",
+        ]
 
 
 def _records_text(failed: FailedAcknowledgement) -> str:

@@ -16,12 +16,17 @@ from support.clusters.engines import started
 from support.clusters.share_settings import ONE_STATE_REPLICA, QUICK_SHARES
 from support.fixtures.cli import CommandResult, Logctl, command, environment, lines, make_topic, run_in_process
 
+OPEN_UNLESS_DENIED = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
 COUNTS = ("--format", r"%s:%d\n")
 
 
 @pytest.fixture(scope="module")
 def bootstrap(engine: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with started(engine, tmp_path_factory.mktemp("shares"), QUICK_SHARES | ONE_STATE_REPLICA) as node:
+    settings = QUICK_SHARES | ONE_STATE_REPLICA | OPEN_UNLESS_DENIED
+    with started(engine, tmp_path_factory.mktemp("shares"), settings) as node:
         yield node.address
 
 
@@ -217,6 +222,24 @@ def test_an_option_for_share_groups_needs_a_share_group(logctl: Logctl, flags: s
     done = logctl("record", "consume", "jobs", *flags.split())
     assert done.code == 2
     assert "--share-group" in done.err
+
+
+def test_a_member_needs_only_the_right_to_read_and_a_denied_acknowledgement_is_reported(
+    logctl: Logctl, topic: str, spawn: Spawn
+) -> None:
+    def allow_reading(principal: str, *resource: str) -> None:
+        done = logctl("acl", "grant", "--allow-principal", principal, "--operation", "read", *resource, "-y")
+        assert done.code == 0, done.err
+
+    words = "record", "consume", topic, "--share-group", topic
+    assert logctl("record", "produce", topic, stdin="old\n").code == 0
+    allow_reading("User:ANONYMOUS", "--group", topic)
+    assert "unless its share.auto.offset.reset" in logctl(*words).err
+    assert logctl("record", "produce", topic, stdin="new\n").code == 0
+    process = spawn(*words, "-n", "1", "--follow")
+    wait_for_output(process)
+    allow_reading("User:other", "--topic", topic)
+    assert (process.communicate(timeout=60)[0], process.returncode) == (b"new\n", 8)
 
 
 def test_a_consumer_group_cannot_be_joined(logctl: Logctl, topic: str) -> None:
