@@ -22,6 +22,8 @@ from logctl.engine.broker.shares.leader.fetching import ShareFetching
 from logctl.engine.broker.shares.leader.partition import SharePartition
 from logctl.engine.broker.shares.leader.spans import ACQUIRED
 from logctl.engine.broker.shares.state import client as state_client
+from logctl.engine.broker.shares.state.client import OnAnswer, ShareStateClient
+from logctl.engine.broker.shares.state.model import SharePartitionKey, StateAnswer, StateWrite
 from logctl.engine.simulation.client_ledger import Partition, ensure
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.machine import Machine
@@ -40,6 +42,7 @@ from logctl.engine.simulation.streams_members import SimulatedStreamsMember, idl
 from logctl.engine.simulation.transaction_clients import TransactionWriter
 from logctl.engine.simulation.transactions import TransactionSimulation
 from logctl.tier.names import URL_SETTING
+from logctl.wire import errors
 from logctl.wire.offsets_topic import partition_for
 
 _SETTINGS: Final = {
@@ -77,6 +80,7 @@ class ShareSimulation(TransactionSimulation):
         choose = Random(f"shares {seed}").choice
         self.is_tiered = seed % _SEEDS_WITH_TIERING == _SEEDS_WITH_TIERING - 1
         self._state_timeout_ms = choose((300, 300, 1500, state_client.TIMEOUT_MS))
+        self._write_failures = 0.0 if seed % 3 == 2 else choose((0.05, 0.3))
         self._lock_checks_s: dict[int, float] = {}
         self._end_offsets: dict[Partition, int] = {}
         settings = {
@@ -116,8 +120,23 @@ class ShareSimulation(TransactionSimulation):
         ]
 
     def run(self, minutes: float) -> None:
-        """Faults are so short that only a shorter timeout makes writes of the state fail."""
-        with patch.object(state_client, "TIMEOUT_MS", self._state_timeout_ms):
+        """Faults are too short for writes of the state to time out. So the timeout is shorter, and some writes fail for
+        no other reason, whether or not they were stored."""
+        genuine = ShareStateClient.write
+
+        def write(client: ShareStateClient, key: SharePartitionKey, change: StateWrite, done: OnAnswer) -> None:
+            failure = StateAnswer(errors.COORDINATOR_NOT_AVAILABLE)
+            if self.recovering or self.random.random() >= self._write_failures:
+                genuine(client, key, change, done)
+            elif self.random.random() < 0.5:
+                genuine(client, key, change, lambda answer: done(failure))
+            else:
+                client.summarize(key, lambda answer: done(failure))
+
+        with (
+            patch.object(state_client, "TIMEOUT_MS", self._state_timeout_ms),
+            patch.object(ShareStateClient, "write", write),
+        ):
             super().run(minutes)
 
     def coordinator_of(self, group: str) -> int:

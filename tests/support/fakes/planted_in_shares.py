@@ -204,8 +204,8 @@ class Search(NamedTuple):
 SHARES: dict[Plant, Search] = {
     answers_an_acknowledgement_before_its_write: Search("settled:"),
     expires_a_lock_after_its_acknowledgement: Search("settled:"),
-    keeps_a_record_locked_after_a_failed_write: Search("expiry:", 1),
-    skips_the_delivery_limit_after_a_failed_write: Search("count:", 1),
+    keeps_a_record_locked_after_a_failed_write: Search("expiry:"),
+    skips_the_delivery_limit_after_a_failed_write: Search("count:"),
     revives_records_below_the_log_start: Search("settled:"),
     delivers_whole_batches_to_the_last: Search("alone:"),
     keeps_finished_fetches: Search("memory:", 1),
