@@ -7,9 +7,9 @@ only (POLICY_VIOLATION), an internal topic or `__remote_log_metadata` (INVALID_T
 offset is on disk before it takes effect, so a crash does not bring the records back; if the disk refuses, nothing is
 deleted (KAFKA_STORAGE_ERROR).
 
-The answer also waits until every unfenced follower has the same log start offset on disk, so a new leader does not
-bring the records back either. If that takes longer than `timeout_ms`, the answer is REQUEST_TIMED_OUT with the lowest
-log start offset; the records are deleted on the leader nevertheless.
+The answer also waits until every unfenced follower and every eligible leader replica has the same log start offset on
+disk, so a new leader does not bring the records back either. If that takes longer than `timeout_ms`, the answer is
+REQUEST_TIMED_OUT with the lowest log start offset; the records are deleted on the leader nevertheless.
 """
 
 from __future__ import annotations
@@ -105,9 +105,10 @@ class DelayedDeleteRecords(DelayedOperation):
             result.error_code = replica.refusal or errors.NOT_LEADER_OR_FOLLOWER
             result.low_watermark = _UNKNOWN
             return True
-        brokers = self._broker.metadata.image.brokers
-        unfenced = {broker.broker_id for broker in brokers.values() if not broker.fenced}
-        result.low_watermark = replica.lowest_start(unfenced)
+        image = self._broker.metadata.image
+        unfenced = {broker.broker_id for broker in image.brokers.values() if not broker.fenced}
+        eligible = image.topics[replica.topic].partitions[replica.partition].elr
+        result.low_watermark = replica.lowest_start(unfenced.union(eligible))
         return result.low_watermark >= cut.offset
 
     def attempt(self, now_ms: int) -> bool:

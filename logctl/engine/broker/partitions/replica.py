@@ -486,10 +486,10 @@ class Replica(WatchKey):
         if moved and outline is None:
             self._advance()
 
-    def lowest_start(self, unfenced: set[int]) -> int:
-        """The lowest log start offset of the leader and its unfenced followers; -1: one has not fetched yet."""
+    def lowest_start(self, node_ids: set[int]) -> int:
+        """The lowest log start offset of the leader and these followers; -1: one has not fetched yet."""
         members = self.followers.members.items() if self.followers is not None else ()
-        return min([self.log.start_offset, *(one.start_offset for broker, one in members if broker in unfenced)])
+        return min([self.log.start_offset, *(one.start_offset for broker, one in members if broker in node_ids)])
 
     @property
     def replicated_offset(self) -> int:

@@ -109,6 +109,17 @@ def test_a_broker_that_is_fenced_is_not_waited_for() -> None:
     assert starts(room) == [3, 3, 3]
 
 
+def test_a_fenced_broker_that_is_an_eligible_leader_is_waited_for() -> None:
+    room = five_records()
+    room.crash(3, power=False)
+    room.fence(3)
+    room._decide(elr=(3,))
+    settle(room, 100)
+    told = delete(room, 1, 3)
+    settle(room, TIMEOUT_MS + 500)
+    assert told == [(errors.REQUEST_TIMED_OUT, 0)]
+
+
 def test_a_leader_that_goes_says_so() -> None:
     room = five_records()
     room.cut = {(1, 2), (2, 1), (1, 3), (3, 1)}
