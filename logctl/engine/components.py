@@ -100,13 +100,7 @@ class NodeComponents:
         self.appends = Appends(wall)
         waiting = DelayedOperationPurgatory()
         self.metadata = self._open_metadata(disk, paths[0], identities[0].directory_id)
-        self.addresses = Addresses(
-            self.metadata,
-            own=[VoterEndpoint(one.name, one.host, one.port) for one in settings.advertised_controllers],
-            fixed={voter.node_id: VoterEndpoint("", voter.host, voter.port) for voter in settings.voters},
-            seeds=[VoterEndpoint("", one.host, one.port) for one in settings.seeds],
-            inter_broker=inter_broker_of(settings),
-        )
+        self.addresses = _addresses(self.metadata, settings)
         for directory in self.directories:
             directory.begin()
         homes = {PurePath(path) for path in settings.log_dirs}
@@ -421,6 +415,16 @@ class NodeComponents:
             log_dirs=[one.directory_id for one in self.replicas.directories],
             previous_broker_epoch=min(one.broker_epoch for one in self.directories),
         )
+
+
+def _addresses(metadata: MetadataLog, settings: Settings) -> Addresses:
+    return Addresses(
+        metadata,
+        own=[VoterEndpoint(one.name, one.host, one.port) for one in settings.advertised_controllers],
+        fixed={voter.node_id: VoterEndpoint("", voter.host, voter.port) for voter in settings.voters},
+        seeds=[VoterEndpoint("", one.host, one.port) for one in settings.seeds],
+        inter_broker=inter_broker_of(settings),
+    )
 
 
 def controller_rules(settings: Settings, cluster_id: str) -> ControllerSettings:

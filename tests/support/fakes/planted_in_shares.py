@@ -17,7 +17,7 @@ from logctl.engine.broker.shares.leader.fetching import ShareFetching
 from logctl.engine.broker.shares.leader.log_reader import LogExcerpt
 from logctl.engine.broker.shares.leader.partition import SharePartition
 from logctl.engine.broker.shares.leader.share_leader import ShareLeader
-from logctl.engine.broker.shares.leader.spans import ACKNOWLEDGED, ARCHIVED, AVAILABLE, Span
+from logctl.engine.broker.shares.leader.spans import ACKNOWLEDGED, ARCHIVED, AVAILABLE, RecordSpan
 from logctl.engine.broker.shares.leader.window import ShareWindow
 from logctl.engine.broker.shares.state.shard import ShareStateShard
 from logctl.wire.stored.streams_group_topology import StreamsGroupTopologyKey
@@ -37,7 +37,7 @@ def expires_a_lock_after_its_acknowledgement(patch: pytest.MonkeyPatch) -> None:
     """KAFKA-19476."""
     genuine = ShareWindow.expire
 
-    def expire(self: ShareWindow, rules: Any, now_ms: int) -> list[Span]:
+    def expire(self: ShareWindow, rules: Any, now_ms: int) -> list[RecordSpan]:
         for span in self.spans:
             if span.state == ACKNOWLEDGED and 0 < span.deadline_ms <= now_ms and span.count < rules.delivery_limit:
                 span.state = AVAILABLE
@@ -54,7 +54,7 @@ def keeps_a_record_locked_after_a_failed_write(patch: pytest.MonkeyPatch) -> Non
 def skips_the_delivery_limit_after_a_failed_write(patch: pytest.MonkeyPatch) -> None:
     """KAFKA-19476."""
 
-    def roll_back(self: ShareWindow, spans: list[Span]) -> None:
+    def roll_back(self: ShareWindow, spans: list[RecordSpan]) -> None:
         for span in spans:
             span.pending = AVAILABLE
         self.commit(spans)
@@ -85,7 +85,7 @@ def delivers_whole_batches_to_the_last(patch: pytest.MonkeyPatch) -> None:
     """KAFKA-17541."""
     genuine = ShareWindow._acquire_again
 
-    def acquire_again(self: ShareWindow, spans: Any, last: int, limit: int | None, rules: Any) -> list[Span]:
+    def acquire_again(self: ShareWindow, spans: Any, last: int, limit: int | None, rules: Any) -> list[RecordSpan]:
         return genuine(self, spans, last, limit, rules._replace(delivery_limit=100))
 
     patch.setattr(ShareWindow, "_acquire_again", acquire_again)
@@ -156,7 +156,7 @@ def exceeds_the_strict_record_limit(patch: pytest.MonkeyPatch) -> None:
 def writes_no_letters_for_exhausted_records(patch: pytest.MonkeyPatch) -> None:
     genuine = window._next_state
 
-    def next_state(span: Span, kind: int, rules: Any) -> int:
+    def next_state(span: RecordSpan, kind: int, rules: Any) -> int:
         return genuine(span, kind, rules._replace(has_dead_letters=False) if kind == window.RELEASE else rules)
 
     patch.setattr(window, "_next_state", next_state)

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.shares.dead_letters import DeadLetterCause
 from logctl.engine.broker.shares.leader.log_reader import LogExcerpt, ReadLimits, read_log
-from logctl.engine.broker.shares.leader.spans import ARCHIVING, DeliveryRules, Demand, Span
+from logctl.engine.broker.shares.leader.spans import ARCHIVING, DeliveryRules, Demand, RecordSpan
 from logctl.engine.broker.shares.leader.window import Delivery, ShareWindow
 from logctl.engine.broker.shares.state.model import UNSET, SharePartitionKey, StateAnswer, StateWrite
 from logctl.engine.broker.tiering.faults import ReadPending
@@ -165,14 +165,16 @@ class SharePartition(WatchKey):
                 raise
         return replica.high_watermark if stamp is None else stamp.offset
 
-    def _store(self, window: ShareWindow, spans: list[Span], done: OnStored | None) -> None:
+    def _store(self, window: ShareWindow, spans: list[RecordSpan], done: OnStored | None) -> None:
         """Write pending spans. Without `done` they take effect even if the write fails."""
         ranges = [(span.first, span.last, span.pending or 0, span.count) for span in spans]
         change = StateWrite(self._state_epoch, self.leader_epoch, window.start, window.complete_count(), ranges)
         self._changes_under_way += 1
         self._broker.share_state.write(self.key, change, partial(self._on_stored, window, spans, done))
 
-    def _on_stored(self, window: ShareWindow, spans: list[Span], done: OnStored | None, answer: StateAnswer) -> None:
+    def _on_stored(
+        self, window: ShareWindow, spans: list[RecordSpan], done: OnStored | None, answer: StateAnswer
+    ) -> None:
         self._changes_under_way -= 1
         self._leader.totals.failed_writes += answer.code != errors.NONE
         if window is self.window:
@@ -189,7 +191,7 @@ class SharePartition(WatchKey):
         if done is not None:
             done(_error_for_members(answer) if answer.code else None)
 
-    def _write_dead_letters(self, window: ShareWindow, spans: list[Span]) -> None:
+    def _write_dead_letters(self, window: ShareWindow, spans: list[RecordSpan]) -> None:
         for span in spans:
             if span.state == ARCHIVING and span.last >= window.start:
                 cause = DeadLetterCause.REJECTED if span.is_rejected else DeadLetterCause.DELIVERY_LIMIT
@@ -197,7 +199,7 @@ class SharePartition(WatchKey):
                 done = partial(self._on_dead_letters, window, span)
                 self._broker.dead_letters.write(self.key, span.first, span.last, span.count, cause, done)
 
-    def _on_dead_letters(self, window: ShareWindow, span: Span) -> None:
+    def _on_dead_letters(self, window: ShareWindow, span: RecordSpan) -> None:
         self._changes_under_way -= 1
         if window is self.window and (spans := window.finish_archiving(span)):
             self._store(window, spans, None)

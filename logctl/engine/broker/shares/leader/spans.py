@@ -44,7 +44,7 @@ class Demand(NamedTuple):
 
 
 @dataclass(slots=True, eq=False)
-class Span:
+class RecordSpan:
     """Adjacent offsets, from `first` to `last` inclusive, with the same state, delivery count and lock."""
 
     first: int
@@ -68,7 +68,7 @@ class Span:
         """Whether a member holds the records and can still acknowledge them."""
         return self.state == ACQUIRED and self.pending is None
 
-    def split(self, offset: int) -> Span:
+    def split(self, offset: int) -> RecordSpan:
         """End before `offset`, and return the rest."""
         rest = replace(self, first=offset)
         self.last = offset - 1

@@ -39,7 +39,7 @@ from logctl.engine.broker.shares.leader.spans import (
     DeliveryRules,
     Demand,
     OffsetRange,
-    Span,
+    RecordSpan,
     WindowSnapshot,
 )
 from logctl.wire import errors
@@ -61,13 +61,15 @@ class ShareWindow:
 
     def __init__(self, start_offset: int, stored: Iterable[StateRange] = ()) -> None:
         self.start = self.end = start_offset
-        self.spans: list[Span] = []
+        self.spans: list[RecordSpan] = []
         self._first_available: int | None = None
         """A cache; None after a change."""
         for first, last, state, count in stored:
             if last >= self.end:
                 self._extend(first)
-                self.spans.append(Span(self.end, last, AVAILABLE if state == ACQUIRED else state, count, (first, last)))
+                self.spans.append(
+                    RecordSpan(self.end, last, AVAILABLE if state == ACQUIRED else state, count, (first, last))
+                )
                 self.end = last + 1
         self._advance()
 
@@ -125,7 +127,7 @@ class ShareWindow:
 
     def _acquire_new(
         self, offsets: OffsetRange, batches: Sequence[OffsetRange], demand: Demand, budget: int
-    ) -> list[Span]:
+    ) -> list[RecordSpan]:
         """Form units of offsets that have none, up to the end of the batch in which the budget runs out."""
         first, last = offsets
         budget_last = first + budget - 1
@@ -143,12 +145,14 @@ class ShareWindow:
             units.append(span)
         return self._isolate(offsets[0], min(last, budget_last)) if demand.is_strict else units
 
-    def _acquire_again(self, spans: list[Span], last: int, limit: int | None, rules: DeliveryRules) -> list[Span]:
+    def _acquire_again(
+        self, spans: list[RecordSpan], last: int, limit: int | None, rules: DeliveryRules
+    ) -> list[RecordSpan]:
         """Choose among the available spans of one unit: no offset above `last`, and at most `limit` offsets."""
         assert spans[0].unit is not None
         unit_size, late_from = spans[0].unit[1] - spans[0].unit[0] + 1, _late_from(rules)
         room = unit_size if limit is None else limit
-        taken: list[Span] = []
+        taken: list[RecordSpan] = []
         size, is_reduced = 0, False
         for span in spans:
             if rules.delivery_limit > 2 and span.count == rules.delivery_limit - 1:
@@ -202,7 +206,7 @@ class ShareWindow:
 
     def acknowledge(
         self, member_id: str, batches: Sequence[AcknowledgementBatch], rules: DeliveryRules, now_ms: int
-    ) -> list[Span]:
+    ) -> list[RecordSpan]:
         """Renew locks, and return the spans that the other acknowledgements make pending. The batches are well formed
         and ascending. Raises WireError, with no change, unless the member holds every record."""
         previous_last = -1
@@ -235,27 +239,27 @@ class ShareWindow:
         if not rules.may_renew and RENEW in batch.acknowledge_types:
             raise WireError(errors.INVALID_RECORD_STATE, "The group does not allow locks to be renewed")
 
-    def release(self, member_id: str, rules: DeliveryRules) -> list[Span]:
+    def release(self, member_id: str, rules: DeliveryRules) -> list[RecordSpan]:
         """Make the release of a member's records pending, and return their spans."""
         return _release([span for span in self.spans if span.is_locked and span.holder == member_id], rules)
 
-    def expire(self, rules: DeliveryRules, now_ms: int) -> list[Span]:
+    def expire(self, rules: DeliveryRules, now_ms: int) -> list[RecordSpan]:
         """Make the release of the records whose locks have expired pending, and return their spans."""
         return _release([span for span in self.spans if span.is_locked and span.deadline_ms <= now_ms], rules)
 
-    def finish_archiving(self, span: Span) -> list[Span]:
+    def finish_archiving(self, span: RecordSpan) -> list[RecordSpan]:
         """The dead letters of a span are written: make its archiving pending, unless the log's start has passed it."""
         span.pending = ARCHIVED
         return [span] if span.last >= self.start else []
 
-    def commit(self, spans: Iterable[Span]) -> None:
+    def commit(self, spans: Iterable[RecordSpan]) -> None:
         """The pending states take effect."""
         for span in spans:
             assert span.pending is not None
             span.state, span.pending, span.holder = span.pending, None, ""
         self._advance()
 
-    def roll_back(self, spans: Iterable[Span]) -> None:
+    def roll_back(self, spans: Iterable[RecordSpan]) -> None:
         """The pending states were not stored: the locks hold again, with their old deadlines."""
         for span in spans:
             span.pending = None
@@ -289,14 +293,14 @@ class ShareWindow:
 
     def _extend(self, end: int) -> None:
         if end > self.end:
-            self.spans.append(Span(self.end, end - 1))
+            self.spans.append(RecordSpan(self.end, end - 1))
             self.end = end
 
-    def _overlapping(self, first: int, last: int) -> list[Span]:
+    def _overlapping(self, first: int, last: int) -> list[RecordSpan]:
         spans = self.spans
         return spans[max(bisect_right(spans, first, key=_FIRST) - 1, 0) : bisect_right(spans, last, key=_FIRST)]
 
-    def _isolate(self, first: int, last: int) -> list[Span]:
+    def _isolate(self, first: int, last: int) -> list[RecordSpan]:
         """Split spans at the ends of a range of the window, and return the spans of that range."""
         return self.spans[self._cut(first) : self._cut(last + 1)]
 
@@ -322,7 +326,7 @@ def _late_from(rules: DeliveryRules) -> int:
     return max(2, (rules.delivery_limit + 1) // 2)
 
 
-def _by_unit(spans: list[Span]) -> Iterator[list[Span]]:
+def _by_unit(spans: list[RecordSpan]) -> Iterator[list[RecordSpan]]:
     """The spans of each unit; a span without a unit stands alone."""
     for unit, members in groupby(spans, _UNIT):
         if unit is None:
@@ -331,7 +335,7 @@ def _by_unit(spans: list[Span]) -> Iterator[list[Span]]:
             yield list(members)
 
 
-def _lock(spans: list[Span], member_id: str, deadline_ms: int) -> list[Delivery]:
+def _lock(spans: list[RecordSpan], member_id: str, deadline_ms: int) -> list[Delivery]:
     """Lock spans; neighbours of one unit with the same count become one delivery."""
     deliveries: list[Delivery] = []
     unit = None
@@ -344,13 +348,13 @@ def _lock(spans: list[Span], member_id: str, deadline_ms: int) -> list[Delivery]
     return deliveries
 
 
-def _release(spans: list[Span], rules: DeliveryRules) -> list[Span]:
+def _release(spans: list[RecordSpan], rules: DeliveryRules) -> list[RecordSpan]:
     for span in spans:
         span.pending, span.is_rejected = _next_state(span, RELEASE, rules), False
     return spans
 
 
-def _next_state(span: Span, kind: int, rules: DeliveryRules) -> int:
+def _next_state(span: RecordSpan, kind: int, rules: DeliveryRules) -> int:
     if kind == ACCEPT:
         return ACKNOWLEDGED
     if kind == RELEASE and span.count < rules.delivery_limit:
