@@ -197,6 +197,7 @@ def a_late_release_revives_no_trimmed_record(script: Script) -> None:
     script.produce(4)
     a.fetch()
     script.configure({"share.record.lock.duration.ms": None})
+    b.fetch()
     script.produce(2)
     script.trim(5)
     script.until(b.fetch, bool)

@@ -42,9 +42,8 @@ class _RandomHistory:
         for member in self._members:
             self._close(member)
         member = self._members[0]
-        for _ in range(2):  # the first fetch after a trim may only move the start offset
-            while member.fetch():
-                member.finish("accept")
+        while self._acquire(member):
+            member.finish("accept")
         stored_state(self._script)
         describe_offsets(self._script)
 
@@ -56,7 +55,14 @@ class _RandomHistory:
     def _fetch(self, member: ShareMember) -> None:
         choose = self._random.choice
         fields = {"max_records": choose([1, 3, 10, 500]), "batch_size": choose([2, 10, 500])}
-        self._held[member] |= member.fetch(**fields, share_acquire_mode=choose([0, 1])).keys()
+        self._held[member] |= self._acquire(member, **fields, share_acquire_mode=choose([0, 1])).keys()
+
+    def _acquire(self, member: ShareMember, **fields: int) -> dict[int, int]:
+        """Fetch. An empty fetch after a trim is repeated: in Apache Kafka it has only moved the start offset."""
+        if not member.fetch(**fields) and self._log_start:
+            self._script.lines.pop()
+            member.fetch(**fields)
+        return member.acquired
 
     def _acknowledge(self, member: ShareMember) -> None:
         """Acknowledge all or a part of each run of records that the member holds."""
@@ -76,18 +82,13 @@ class _RandomHistory:
     def _guess(self, member: ShareMember) -> None:
         """Acknowledge a record that the member does not hold."""
         offset = self._random.randint(0, self._log_end)
-        if offset not in self._held[member]:
+        if member.session_epoch and offset not in self._held[member]:
             member.acknowledge(f"{offset} accept")
 
     def _close(self, member: ShareMember) -> None:
         if member.session_epoch:
             member.close()
             self._held[member].clear()
-            self._fetch_nothing(member)
-
-    def _fetch_nothing(self, member: ShareMember) -> None:
-        with self._script.unrecorded():
-            member.fetch(max_records=0, max_wait_ms=0)
 
     def _trim(self, _: ShareMember) -> None:
         self._log_start = self._random.randint(self._log_start, (self._log_start + self._log_end) // 2)

@@ -58,6 +58,7 @@ def max_records_holds_for_all_partitions_together(script: Script) -> None:
         script.produce(4, partition=partition)
     for _ in range(3):
         a.fetch(max_records=3, **STRICT)
+    script.lines[-3:] = sorted(script.lines[-3:])  # partitions take turns, in any order
     a.fetch()
 
 

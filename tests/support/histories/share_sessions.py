@@ -42,6 +42,8 @@ def session_requests_with_bad_fields(script: Script) -> None:
     odd = ({"max_records": 0}, {"max_records": -1}, {"share_acquire_mode": 2}, {"batch_size": 0}, {"max_wait_ms": -1})
     for fields in odd:
         a.fetch(share_session_epoch=0, **fields)
+    a.fetch(share_session_epoch=0, max_records=0)
+    a.fetch()
 
 
 @history
