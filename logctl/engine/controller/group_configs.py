@@ -120,7 +120,7 @@ _TABLE: Final = (
         "Shortest time between two task assignments of this streams group.",
     ),
     config(
-        "streams.assignor.name", "string", None, one_of("sticky"), "",
+        "streams.assignor.name", "string", None, one_of("sticky"), "group.streams.assignors",
         "Assignor that distributes tasks among the members of this streams group.",
     ),
     config(
@@ -180,6 +180,7 @@ _HIGHEST: Final = {
     "streams.num.standby.replicas": "group.streams.max.standby.replicas",
     "streams.num.warmup.replicas": "group.streams.max.warmup.replicas",
 }
+_TAGS: Final = "streams.rack.aware.assignment.tags"
 
 Limit = Callable[[str], int | None]
 """The value of a broker setting, by name; None where it is not known."""
@@ -210,6 +211,8 @@ def check_group_configs(values: Mapping[str, str], limit: Limit) -> None:
             raise _outside(name, value, "at least", lowest, _LOWEST[name])
         if highest is not None and value > highest:
             raise _outside(name, value, "at most", highest, _HIGHEST[name])
+    if found.get(_TAGS) and len(found[_TAGS]) < len(values[_TAGS].split(",")):
+        raise WireError(errors.INVALID_CONFIG, f"{_TAGS} names a tag twice")
     for kind in ("consumer", "share", "streams"):
         _check_pair(kind, found, limit)
 

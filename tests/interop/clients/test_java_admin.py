@@ -35,7 +35,6 @@ SET_FOR_APACHE = "what Apache Kafka needs to be told in order to run alone, and 
 LIMITS = "a node of ours bounds its connections by default"
 OURS = "what we have and Apache has not"
 REPLICATION = "Apache takes these too, and does not list them"
-OTHER_GROUPS = "share and streams groups are not served"
 FEATURES = "what is not served is neither supported nor finalized"
 ELR = "for eligible leader replicas, Apache writes a default of min.insync.replicas for the cluster"
 SYNONYMS = "we name the built-in default of every setting, Apache only that of one whose own default is not empty"
@@ -76,9 +75,6 @@ DIFFERENCES: dict[str, str] = {
     "describeMetadataQuorum /quorumInfo/nodes/1/endpoints/*": ONE_LISTENER,
     f"{BROKER}/group.consumer.assignor.offload.enable: *": ASSIGNOR,
     "describeConfigs ConfigResource(type=GROUP, name='some-group') /consumer.assignor.offload.enable: *": ASSIGNOR,
-    "describeConfigs ConfigResource(type=GROUP, name='some-group') /streams.assignor.name/*": OTHER_GROUPS,
-    "describeShareGroups */*": OTHER_GROUPS,
-    "describeStreamsGroups */*": OTHER_GROUPS,
 }
 """A pattern for the told differences ("[" stands for itself) and why they are there."""
 

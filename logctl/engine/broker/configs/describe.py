@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.log_levels import LOGGERS
+from logctl.engine.config.catalogue import broker_settings
 from logctl.engine.controller import group_configs, metrics_configs
 from logctl.engine.controller.config_types import ConfigDefinition, ConfigSource, ConfigType, normal
 from logctl.engine.controller.config_types import ConfigSynonym as Layer
@@ -81,8 +82,10 @@ def of_group(broker: Broker, name: str) -> Iterator[Shown]:
         raise WireError(errors.INVALID_REQUEST, "The request for a group's configs has an empty group name")
     own = broker.metadata.image.configs.get((ResourceType.GROUP, name), {})
     layers = _topic_configs(broker).layers
-    shown = (config for config in group_configs.CATALOGUE.values() if not config.internal or config.name in own)
-    return (_line(config, _group_layers(config, own, layers)) for config in shown)
+    for config in group_configs.CATALOGUE.values():
+        config_layers = _group_layers(config, own, layers)
+        if not config.internal or config_layers[0].source is not ConfigSource.DEFAULT:
+            yield _line(config, config_layers)
 
 
 def _group_layers(config: ConfigDefinition, own: Mapping[str, str], layers: Layers) -> list[Layer]:
@@ -93,7 +96,8 @@ def _group_layers(config: ConfigDefinition, own: Mapping[str, str], layers: Laye
     ):
         if behind in values:
             found.append(Layer(behind, values[behind], source))
-    return [*found, Layer(behind, config.default, ConfigSource.DEFAULT)]
+    default = broker_settings()[behind].default if config.default is None else config.default
+    return [*found, Layer(behind, default, ConfigSource.DEFAULT)]
 
 
 def _own(config: ConfigDefinition, values: Mapping[str, str], source: ConfigSource) -> Layer:

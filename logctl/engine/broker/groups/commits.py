@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.groups.context import Group, GroupContext
 
 UNSET: Final = -1
+_TXN_GROUP_NOT_FOUND_SINCE: Final = 6
 FIRST_VERSION_OF_CONSUMER_PROTOCOL: Final = 9
 
 
@@ -131,7 +132,8 @@ class Commits:
         if group is None:
             # Only a request without a member may commit into a group that does not exist.
             if request.generation_id_or_member_epoch >= 0:
-                is_new = caller.version >= FIRST_VERSION_OF_CONSUMER_PROTOCOL or result.is_transactional
+                since = _TXN_GROUP_NOT_FOUND_SINCE if result.is_transactional else FIRST_VERSION_OF_CONSUMER_PROTOCOL
+                is_new = caller.version >= since
                 raise WireError(errors.GROUP_ID_NOT_FOUND if is_new else errors.ILLEGAL_GENERATION)
             return _anything
         if not isinstance(group, ClassicGroup):

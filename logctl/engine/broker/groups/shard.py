@@ -241,14 +241,12 @@ class Shard:
     def leave(self, result: CoordinatorResult, request: LeaveGroupRequest) -> LeaveGroupResponse:
         """LeaveGroup, one or many members, each with its own result."""
         group = self.groups.get(request.group_id)
-        if group is None:
+        if not isinstance(group, (ClassicGroup, ConsumerGroup)):
             code = errors.UNKNOWN_MEMBER_ID
             unknown = [MemberResponse(one.member_id, one.group_instance_id, code) for one in request.members]
             return LeaveGroupResponse(members=unknown)
         if isinstance(group, ClassicGroup):
             return self._rounds.leave(result, group, request)
-        if not isinstance(group, ConsumerGroup):
-            raise WireError(errors.UNKNOWN_MEMBER_ID)
         return self._classic_members.leave(result, group, request)
 
     def _group_of_member(self, group_id: str) -> ClassicGroup | ConsumerGroup:

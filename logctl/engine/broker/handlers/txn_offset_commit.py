@@ -41,7 +41,6 @@ FIRST_VERSION_THAT_ADDS: Final = 5
 _IN_OLDER_VERSIONS: Final = {
     errors.COORDINATOR_LOAD_IN_PROGRESS: (2, errors.COORDINATOR_NOT_AVAILABLE),
     errors.TRANSACTION_ABORTABLE: (4, errors.INVALID_TXN_STATE),
-    errors.GROUP_ID_NOT_FOUND: (6, errors.ILLEGAL_GENERATION),
     errors.STALE_MEMBER_EPOCH: (6, errors.ILLEGAL_GENERATION),
 }
 """For an error code: the first version that has it, and the code of the versions before."""

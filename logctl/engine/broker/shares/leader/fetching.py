@@ -87,15 +87,20 @@ class ShareFetching:
         return PARKED
 
     def _find_partitions(self, now_ms: int) -> None:
-        body = self.request.body
-        for name in self._session.partitions:
-            key = SharePartitionKey(self._session.group_id, *name)
+        session, wants_records = self._session, self.request.body.max_records != 0 and self._max_bytes != 0
+        for name in session.partitions:
+            key = SharePartitionKey(session.group_id, *name)
             try:
                 topic = readable_topic(self._broker, self.request, name)
-                if body.max_records > 0 and self._max_bytes > 0:
+                session.topic_ids.add(name[0])
+                if wants_records:
                     self._partitions[name] = self._leader.partition_of(key, topic, now_ms)
+                else:
+                    session.partitions[name] = False
             except WireError as error:
-                self._results[name] = _without_records(name, error.code)
+                is_deleted = error.code == errors.UNKNOWN_TOPIC_ID and name[0] in session.topic_ids
+                code = errors.UNKNOWN_TOPIC_OR_PARTITION if is_deleted else error.code
+                self._results[name] = _without_records(name, code)
 
     # Acquiring.
 

@@ -22,9 +22,9 @@ PartitionId = tuple[bytes, int]
 
 class ShareSession:
     """`partitions` are in the order in which they are served, each with whether the next response must name it even
-    without records. `epoch` is that of the next request."""
+    without records. `epoch` is that of the next request. `topic_ids` are the topics that a fetch has found."""
 
-    __slots__ = ("connection_id", "epoch", "group_id", "is_closed", "member_id", "partitions")
+    __slots__ = ("connection_id", "epoch", "group_id", "is_closed", "member_id", "partitions", "topic_ids")
 
     def __init__(self, group_id: str, member_id: str, connection_id: int) -> None:
         self.group_id = group_id
@@ -33,6 +33,7 @@ class ShareSession:
         self.epoch = 1
         self.is_closed = False
         self.partitions: dict[PartitionId, bool] = {}
+        self.topic_ids: set[bytes] = set()
 
 
 class ShareSessions:

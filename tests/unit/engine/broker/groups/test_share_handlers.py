@@ -295,7 +295,7 @@ def test_other_protocols_refuse_a_share_group(node):
     assert {
         node.answer(HeartbeatRequest("jobs", 1, "a"), 4).error_code,
         node.answer(SyncGroupRequest("jobs", 1, "a"), 3).error_code,
-        node.answer(LeaveGroupRequest("jobs", members=[MemberIdentity("a")]), 5).error_code,
+        node.answer(LeaveGroupRequest("jobs", members=[MemberIdentity("a")]), 5).members[0].error_code,
     } == {errors.UNKNOWN_MEMBER_ID}
     beat = ConsumerGroupHeartbeatRequest(
         "jobs", "a", 0, rebalance_timeout_ms=1, subscribed_topic_names=["orders"], topic_partitions=[]

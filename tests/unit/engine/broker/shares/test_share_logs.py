@@ -164,5 +164,6 @@ def test_a_topic_that_is_created_again_starts_anew(node):
     node.share()
     node.produce(3)
     result = only_partition(old.start_fetch((0, 1, ACCEPT)))
-    assert result.error_code == result.acknowledge_error_code == errors.UNKNOWN_TOPIC_ID
+    assert result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION
+    assert result.acknowledge_error_code == errors.UNKNOWN_TOPIC_ID
     assert ShareMember(node, "bob").fetch() == [(0, 2, 1)]
