@@ -25,6 +25,7 @@ OPENING_A_CONNECTION = {
 NOT_ADMIN = {
     *("Produce", "Fetch", "OffsetForLeaderEpoch", "InitProducerId", "AddPartitionsToTxn"),
     *("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat"),
+    *("ShareGroupHeartbeat", "ShareFetch", "ShareAcknowledge"),
 }
 """The requests of producers, consumers and group members."""
 

@@ -21,6 +21,8 @@ def names_in_the_source() -> set[str]:
     files += [ENGINE.parent / "common" / "metrics_listener.py"]
     found = {name for path in files for name in QUOTED.findall(path.read_text(encoding="utf-8"))}
     behind_others = [*topic_configs.CATALOGUE.values(), *group_configs.CATALOGUE.values()]
+    limits = *group_configs._LOWEST.items(), *group_configs._HIGHEST.items()
+    found |= {setting for name, setting in limits if group_configs.CATALOGUE[name].acted_on}
     return found | {setting.name for config in behind_others if config.acted_on for setting in config.synonyms}
 
 

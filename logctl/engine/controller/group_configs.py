@@ -113,15 +113,15 @@ _TABLE: Final = (
     ),
     config(
         "streams.acceptable.recovery.lag", "long", "10000", at_least(0), "group.streams.acceptable.recovery.lag",
-        "Maximum lag, in offsets, at which a warm-up task of this streams group counts as caught up.", internal=True,
+        "* Maximum lag at which a warm-up task of this streams group counts as caught up.", internal=True,
     ),
     config(
         "streams.assignment.interval.ms", "int", "1000", at_least(0), "group.streams.assignment.interval.ms",
-        "Shortest time between two task assignments of this streams group.",
+        "* Shortest time between two task assignments of this streams group.",
     ),
     config(
         "streams.assignor.name", "string", None, one_of("sticky"), "group.streams.assignors",
-        "Assignor that distributes tasks among the members of this streams group.",
+        "* Assignor that distributes tasks among the members of this streams group.",
     ),
     config(
         "streams.assignor.offload.enable", "bool", "true", anything, "group.streams.assignor.offload.enable",
@@ -129,15 +129,15 @@ _TABLE: Final = (
     ),
     config(
         "streams.heartbeat.interval.ms", "int", "5000", at_least(1), "group.streams.heartbeat.interval.ms",
-        "How often members of this streams group send heartbeats.",
+        "* How often members of this streams group send heartbeats.",
     ),
     config(
         "streams.initial.rebalance.delay.ms", "int", "3000", at_least(0), "group.streams.initial.rebalance.delay.ms",
-        "How long this streams group waits for more members before its first rebalance.",
+        "* How long this streams group waits for more members before its first rebalance.",
     ),
     config(
         "streams.num.standby.replicas", "int", "0", at_least(0), "group.streams.num.standby.replicas",
-        "Number of standby replicas of each task of this streams group.",
+        "* Number of standby replicas of each task of this streams group.",
     ),
     config(
         "streams.num.warmup.replicas", "int", "2", at_least(0), "group.streams.num.warmup.replicas",
@@ -145,15 +145,15 @@ _TABLE: Final = (
     ),
     config(
         "streams.rack.aware.assignment.tags", "list", "", anything, "group.streams.rack.aware.assignment.tags",
-        "Client tag keys that members of this streams group are warned to set. The sticky assignor does not use them.",
+        "* Client tag keys that members of this streams group are warned to set; the sticky assignor ignores them.",
     ),
     config(
         "streams.session.timeout.ms", "int", "45000", at_least(1), "group.streams.session.timeout.ms",
-        "A member of this streams group that sends no heartbeat for this long is removed.",
+        "* A member of this streams group that sends no heartbeat for this long is removed.",
     ),
     config(
         "streams.task.offset.interval.ms", "int", "60000", at_least(1), "group.streams.task.offset.interval.ms",
-        "How often members of this streams group report task offsets.", internal=True,
+        "* How often members of this streams group report task offsets.", internal=True,
     ),
 )  # fmt: skip
 

@@ -28,6 +28,7 @@ class EpochGroupRules(Generic[GroupType]):
     """A subclass sets `group_type` and provides `fence`."""
 
     group_type: type[GroupType]
+    max_size_setting: str
 
     def __init__(self, context: GroupContext) -> None:
         self._context = context
@@ -78,7 +79,7 @@ class EpochGroupRules(Generic[GroupType]):
     # Members.
 
     def max_size(self) -> int:
-        most: int = self._context.settings.node_value(f"group.{self.group_type.kind}.max.size")
+        most: int = self._context.settings.node_value(self.max_size_setting)
         return most
 
     def check_room(self, group: GroupType, member_id: str) -> None:

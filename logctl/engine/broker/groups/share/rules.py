@@ -64,6 +64,7 @@ class ShareGroupRules(EpochGroupRules[ShareGroup]):
     """The share groups of one shard."""
 
     group_type = ShareGroup
+    max_size_setting = "group.share.max.size"
 
     def group_to_join(self, result: CoordinatorResult, group_id: str) -> ShareGroup:
         """A share group never takes the place of a group of another kind, not even of an empty group."""

@@ -62,6 +62,7 @@ class StreamsRules(EpochGroupRules[StreamsGroup]):
     """The streams groups of one shard."""
 
     group_type = StreamsGroup
+    max_size_setting = "group.streams.max.size"
 
     def heartbeat(
         self, result: CoordinatorResult, caller: RequestContext, request: StreamsGroupHeartbeatRequest
