@@ -115,6 +115,11 @@ class LentRecord:
         """The member has certainly held the record until then."""
         return min(self.locked_until_s, self.fetch.session.confirmed_s)
 
+    @property
+    def is_certainly_rejected(self) -> bool:
+        """A rejection after the lock's expiry succeeds without effect, if the start offset has passed the record."""
+        return self.verdict == REJECT and self.answer is not None and self.answer.ended_s < self.fetch.sent_s + _LOCK_S
+
     def __str__(self) -> str:
         return f"delivery {self.count} to {self.fetch.session.member_id} at {self.fetch.ended_s:.4f} s"
 
@@ -317,8 +322,7 @@ class ShareLedger(TransactionLedger):
         is_hidden = offset in self._committed[partition].hidden
         if ACCEPT in verdicts or (is_hidden and group.reads_committed):
             return
-        is_rejected = any(lent.verdict == REJECT and lent.answer for lent in history)
-        if not is_rejected and self._may_be_compacted(partition, record):
+        if not any(lent.is_certainly_rejected for lent in history) and self._may_be_compacted(partition, record):
             return
         where = self._where(group, partition, offset)
         story = ", ".join(map(str, history)) or "no delivery"
