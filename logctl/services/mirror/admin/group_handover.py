@@ -62,7 +62,8 @@ def handover_plans(session: Session, source: Cluster | None, mirror: FoundMirror
     streams = {entry.group for entry in entries if entry.kind == STREAMS}
     if streams and not serves_groups(target, STREAMS, deadline):
         warnings.append(
-            "the target cluster serves no streams groups, which need Apache Kafka 4.2 or later with streams.version=1; "
+            "the target cluster serves no streams groups, which need streams.version=1, "
+            "on logctl nodes or on Apache Kafka 4.2 or later; "
             f"set group.protocol=classic in the applications of {named_groups(streams)}, which then continue at the "
             "moved offsets"
         )

@@ -27,7 +27,8 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 
 _NO_SHARE_GROUPS: Final = (
-    "the target cluster serves no share groups, which need Apache Kafka 4.1 or later with the feature share.version"
+    "the target cluster serves no share groups, which need the feature share.version, "
+    "on logctl nodes or on Apache Kafka 4.1 or later"
 )
 
 
