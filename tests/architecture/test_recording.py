@@ -6,7 +6,7 @@ from support.recording import Recording
 QUESTION = "Fetch v12", b"request"
 
 
-@pytest.fixture(params=["answers.jsonl", "answers.jsonl.xz"])
+@pytest.fixture(params=["answers.jsonl", "answers.jsonl.xz", "answers.txt"])
 def path(request, tmp_path):
     live = Recording(tmp_path / request.param, is_live=True, setup={"retention.ms": "-1"})
     assert live.answers([QUESTION, QUESTION], lambda: [{"offset": 0}, {"offset": 1}]) == [{"offset": 0}, {"offset": 1}]

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from support.histories.script import TOPIC, Script, history, label
-from support.histories.share_client import ShareMember, await_state, describe_offsets, started_group
+from support.histories.script import BROKER, TOPIC, Script, history, label, node_wide_history
+from support.histories.share_client import ShareMember, await_state, describe_lag, started_group
 
 from logctl.wire.records import NewRecord, build_batch
 
@@ -42,7 +42,7 @@ def rejected_records_leave_headers(script: Script) -> None:
     a.acknowledge("0-3 reject,accept,gap,reject")
     await_state(script, "start=4")
     _note_queue(script)
-    describe_offsets(script)
+    describe_lag(script)
 
 
 @history
@@ -108,4 +108,18 @@ def unusable_queues(script: Script) -> None:
         await_state(script, f"start={offset + 1}")
     _note_queue(script)
     script.note("records in unprefixed", len(script.read("unprefixed")))
-    script.note("configs of dlq.missing", len(script.configs("dlq.missing", kind=TOPIC)))
+    script.note_topic("dlq.missing")
+
+
+@node_wide_history
+def a_missing_queue_is_created_on_request(script: Script) -> None:
+    key = "errors.deadletterqueue.auto.create.topics.enable"
+    script.configure({key: "true"}, "", BROKER)
+    [a] = started_group(script, configs={QUEUE: script.name("dlq.q")})
+    script.produce(1)
+    a.fetch()
+    a.finish("reject")
+    await_state(script, "start=1")
+    _note_queue(script)
+    script.note_topic("dlq.q")
+    script.configure({key: None}, "", BROKER)

@@ -27,6 +27,7 @@ from logctl.wire.messages.heartbeat import HeartbeatRequest
 from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
 from logctl.wire.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics
+from logctl.wire.messages.streams_group_heartbeat import Endpoint
 from logctl.wire.messages.streams_group_topology_description_update import StreamsGroupTopologyDescriptionUpdateRequest
 from logctl.wire.messages.sync_group import SyncGroupRequest
 from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
@@ -254,4 +255,28 @@ def share_groups_are_turned_off(script: Script) -> None:
     _set_feature(script, "share.version", 2, _UPGRADE)
     a.heartbeat()
     a.fetch()
+    a.fetch(share_session_epoch=0, wait=True)
+
+
+@node_wide_history
+def the_node_is_killed(script: Script) -> None:
+    """Acknowledgements and groups are kept. Sessions, locks and the counts of unanswered deliveries are lost."""
+    [a] = started_group(script)
+    streams_member = StreamsMember(script, "s", group="h").join(user_endpoint=Endpoint("s.example", 1))
+    streams_member.commit(streams_member.epoch)
+    script.produce(4, 4)
+    a.fetch()
+    a.acknowledge("0-1 accept", "3-6 release,reject,accept,release")
+    a.fetch(max_records=1, share_acquire_mode=1)
+    script.peer.node.kill()
+    script.peer.node.start()
+    script.client, a.client = script.connect(), script.connect()
+    for member in (a, streams_member):
+        script.until(member.heartbeat, lambda response: not response.error_code)
+    script.until(lambda: stored_state(script), lambda text: text.startswith("start"))
+    describe_group(script)
+    describe_streams_group(script, "h")
+    streams_member.report()
+    streams_member.commit(streams_member.epoch - 1)
+    a.acknowledge("2 accept")
     a.fetch(share_session_epoch=0, wait=True)

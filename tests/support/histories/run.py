@@ -9,6 +9,7 @@ from contextlib import closing, contextmanager
 from functools import partial
 
 from support.clients.transaction_requests import RawProducer
+from support.clusters.engines import Node
 from support.histories.script import NODE_WIDE, History, Peer, Script
 from support.histories.share_client import ShareMember, started_group, stored_state
 
@@ -19,9 +20,9 @@ STOPPED = "stopped: "
 _THREADS = 8
 
 
-def transcripts(port: int, histories: Mapping[str, History], run_id: str = "") -> dict[str, list[str]]:
+def transcripts(node: Node, histories: Mapping[str, History], run_id: str = "") -> dict[str, list[str]]:
     """Return each history's lines. The last line of a history that raised an exception starts with STOPPED."""
-    with _prepared(port, run_id) as peer:
+    with _prepared(node, run_id) as peer:
 
         def run(name: str) -> list[str]:
             with closing(Script(peer, name.replace("_", "-") + run_id)) as script:
@@ -38,9 +39,9 @@ def transcripts(port: int, histories: Mapping[str, History], run_id: str = "") -
 
 
 @contextmanager
-def _prepared(port: int, run_id: str) -> Iterator[Peer]:
+def _prepared(node: Node, run_id: str) -> Iterator[Peer]:
     """Yield the node when its three coordinators answer."""
-    peer = Peer(port)
+    peer = Peer(node)
     with closing(Script(peer, f"settle{run_id}")) as script:
         script.create_topic("t")
         for key_type, key in enumerate(["g", "p", "g:AAAAAAAAAAAAAAAAAAAAAQ:0"]):
@@ -64,5 +65,5 @@ def _settle(member: ShareMember) -> None:
     with member.script.peer.lock, member.script.unrecorded():
         for _ in range(2):
             member.script.produce(1)
-            member.script.until(lambda: member.fetch(wait=True), bool)
+            member.script.until(lambda: member.fetch(share_session_epoch=0, wait=True), bool)
             member.finish("accept")

@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from time import time
 from typing import Any, TypeVar
 
+from support.clusters.engines import Node
 from support.fakes.live_server import Client
 from support.waiting import wait_until
 
@@ -28,6 +29,7 @@ from logctl.wire.messages.delete_topics import DeleteTopicsRequest
 from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from logctl.wire.messages.list_groups import ListGroupsRequest
+from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, Record, build_batch, iter_batches, iter_records, read_header
 from logctl.wire.schema import Message
@@ -92,8 +94,9 @@ def label(*words: object, **options: object) -> str:
 class Peer:
     """A node, and what all histories on the node share."""
 
-    def __init__(self, port: int) -> None:
-        self.port = port
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.port = int(node.address.rpartition(":")[2])
         self.lock = threading.Lock()
         self.settle: Callable[[], None] = lambda: None
 
@@ -187,7 +190,7 @@ class Script:
     # Metadata.
 
     def apply_metadata(self) -> None:
-        """Wait until every part of the broker has seen the changes so far. The second change proves that of the first."""
+        """Wait until the whole broker has the changes so far: a second change shows only after that."""
         key = "consumer.session.timeout.ms"
         with self.unrecorded():
             for _ in range(2):
@@ -235,6 +238,15 @@ class Script:
     def configs(self, name: str, *keys: str, kind: int = GROUP) -> list[Any]:
         request = DescribeConfigsRequest([DescribeConfigsResource(kind, self.name(name), list(keys) or None)], True)
         return list(self.client.ask(request, 4).results[0].configs)
+
+    def note_topic(self, topic: str) -> None:
+        """Write down a topic's size and its own configs."""
+        request = MetadataRequest([MetadataRequestTopic(name=self.name(topic))], False)
+        [metadata] = self.client.ask(request, 12).topics
+        own = [f"{entry.name}={entry.value}" for entry in self.configs(topic, kind=TOPIC) if entry.config_source == 1]
+        self.note(
+            f"topic {topic}", label(*sorted(own), partitions=len(metadata.partitions), internal=metadata.is_internal)
+        )
 
     # Records.
 

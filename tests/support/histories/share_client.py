@@ -113,18 +113,20 @@ class ShareMember:
     # The session.
 
     def open(self, *partitions: str) -> ShareMember:
-        """Open a session on partitions without available records, and wait until the leader has their state."""
-        self.fetch(*partitions)
+        """Open a session on partitions without available records, once the leader has read their state."""
+        with self.script.unrecorded():
+            self.fetch(*partitions, max_wait_ms=0)
         self.script.peer.settle()
+        self.fetch(*partitions, share_session_epoch=0)
         return self
 
     def close(self, *acknowledgements: str) -> None:
         self.acknowledge(*acknowledgements, share_session_epoch=-1)
         self.script.peer.settle()
 
-    def stop(self, *acknowledgements: str) -> None:
+    def stop(self) -> None:
         """Close the session, leave the group and disconnect. The next request uses a new connection."""
-        self.close(*acknowledgements)
+        self.close()
         self.leave()
         self.client.close()
         self.script.peer.settle()
@@ -251,6 +253,14 @@ def describe_offsets(script: Script, *partitions: str, group: str = "g", version
     script.ask(label(f"describe offsets v{version}", group, *partitions), request, version)
 
 
+def describe_lag(script: Script) -> None:
+    """Write down the lag of t-0 alone, where the stored start offset depends on the order of writes."""
+    request = describe.DescribeShareGroupOffsetsRequest(
+        [describe.DescribeShareGroupOffsetsRequestGroup(script.name("g"), None)]
+    )
+    script.note("lag", script.client.ask(request, 1).groups[0].topics[0].partitions[0].lag)
+
+
 def alter_offsets(script: Script, offsets: Mapping[str, int], group: str = "g") -> None:
     topics = [
         alter.AlterShareGroupOffsetsRequestTopic(
@@ -271,7 +281,7 @@ def delete_offsets(script: Script, *topics: str, group: str = "g") -> None:
 
 
 def stored_state(script: Script, topic: str = "t", group: str = "g") -> str:
-    """Write down and return what a new leader would continue with: the first unfinished offset and the states behind."""
+    """Write down and return what a new leader would continue with: the first unfinished offset and later states."""
     topics = [read.ReadStateData(script.topic_id(topic), [read.PartitionData(0, 0)])]
     [result] = script.client.ask(read.ReadShareGroupStateRequest(script.name(group), topics), 0).results[0].partitions
     start = result.start_offset

@@ -151,7 +151,8 @@ def _stopped_group(script: Script) -> ShareMember:
     with script.unrecorded():
         script.produce(3, 3)
         a.fetch()
-        a.stop("0-1 accept", "4 accept")
+        a.acknowledge("0-1 accept", "4 accept")
+        a.stop()
     return a
 
 

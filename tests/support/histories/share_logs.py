@@ -10,6 +10,7 @@ from support.histories.share_client import (
     EARLIEST,
     ShareMember,
     await_state,
+    describe_lag,
     describe_offsets,
     started_group,
     stored_state,
@@ -59,8 +60,7 @@ def a_new_group_starts_at_a_time(script: Script) -> None:
         script.configure({"share.auto.offset.reset": f"by_duration:{duration}"}, group)
         member = ShareMember(script, "a", group).join()
         if group == "i":
-            with script.unrecorded():
-                member.open()
+            member.fetch(max_wait_ms=1000)
             script.produce(1)
         member.fetch(wait=True)
 
@@ -191,14 +191,58 @@ def trimming_passes_records_in_flight(script: Script) -> None:
 
 
 @history
+def trimming_passes_a_full_window(script: Script) -> None:
+    a, b = started_group(script, "ab", {"share.partition.max.record.locks": "100"})
+    script.produce(50, 50, 50)
+    a.fetch()
+    script.trim(100)
+    b.fetch()
+    b.fetch()
+
+
+@history
+def a_trimmed_record_is_still_locked(script: Script) -> None:
+    a, b = started_group(script, "ab")
+    script.produce(2)
+    a.fetch()
+    script.produce(1, 1, 1)
+    script.trim(3)
+    script.until(b.fetch, bool)
+    b.acknowledge("3 accept")
+    b.acknowledge("3 accept")
+
+
+@history
+def trimming_leaves_only_finished_records(script: Script) -> None:
+    [a] = started_group(script)
+    script.produce(2, 4)
+    a.fetch(batch_size=2)
+    a.acknowledge("0-1 release", "2-5 accept")
+    script.trim(3)
+    a.fetch()
+    script.peer.settle()
+    describe_lag(script)
+
+
+@history
+def trimming_ends_inside_a_new_batch(script: Script) -> None:
+    [a] = started_group(script)
+    script.produce(1)
+    a.fetch()
+    script.produce(3)
+    script.trim(3)
+    script.until(a.fetch, bool)
+
+
+@history
 def a_late_release_revives_no_trimmed_record(script: Script) -> None:
     """KAFKA-19476."""
     a, b = started_group(script, "ab", {"share.record.lock.duration.ms": "1000"})
     script.produce(4)
     a.fetch()
     script.configure({"share.record.lock.duration.ms": None})
-    b.fetch()
-    script.produce(2)
+    b.acknowledge()
+    script.produce(1, 1)
     script.trim(5)
     script.until(b.fetch, bool)
     b.finish("release")

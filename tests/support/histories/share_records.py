@@ -294,7 +294,7 @@ def expired_locks_reach_the_delivery_limit(script: Script) -> None:
 @history
 def a_lock_timer_spares_what_was_acknowledged_or_renewed(script: Script) -> None:
     """The expiry of the last record shows that the first locks would have expired. In KAFKA-19476 they did."""
-    a, b = started_group(script, "ab", {LOCK: "4000"})
+    a, b = started_group(script, "ab", {LOCK: "8000"})
     script.produce(5)
     a.fetch()
     a.acknowledge("1-3 accept,reject,release")

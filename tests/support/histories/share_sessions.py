@@ -3,7 +3,14 @@
 from __future__ import annotations
 
 from support.histories.script import Script, history
-from support.histories.share_client import EARLIEST, ShareMember, await_state, started_group, stored_state
+from support.histories.share_client import (
+    EARLIEST,
+    ShareMember,
+    await_state,
+    describe_offsets,
+    started_group,
+    stored_state,
+)
 
 
 @history
@@ -101,6 +108,7 @@ def closing_releases_records(script: Script) -> None:
     b.fetch()
     a.close("0-1 accept", "2 reject")
     stored_state(script)
+    describe_offsets(script)
     b.fetch()
     b.fetch(acks=["3 accept"], share_session_epoch=-1)
     await_state(script, "4-5:availablex2")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from base64 import urlsafe_b64encode
 from typing import Any
 
-from support.histories.script import TOPIC, Script, error_name, history, label
+from support.histories.script import Script, error_name, history, label
 from support.histories.share_client import ShareMember, describe_offsets, stored_state
 
 from logctl.wire.messages import delete_share_group_state as delete
@@ -13,7 +13,6 @@ from logctl.wire.messages import initialize_share_group_state as initialize
 from logctl.wire.messages import read_share_group_state as read
 from logctl.wire.messages import write_share_group_state as write
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
-from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 from logctl.wire.messages.read_share_group_state_summary import ReadShareGroupStateSummaryRequest
 
 AVAILABLE, ACKNOWLEDGED, ARCHIVING, ARCHIVED = 0, 2, 3, 4
@@ -103,11 +102,7 @@ def share_coordinators_are_found(script: Script) -> None:
 
 @history
 def the_state_topic(script: Script) -> None:
-    name = "__share_group_state"
-    [topic] = script.client.ask(MetadataRequest([MetadataRequestTopic(name=name)], False), 12).topics
-    script.note("metadata", label(is_internal=topic.is_internal, partitions=len(topic.partitions)))
-    own = [f"{entry.name}={entry.value}" for entry in script.configs(name, kind=TOPIC) if entry.config_source == 1]
-    script.note("configs", own)
+    script.note_topic("__share_group_state")
 
 
 @history

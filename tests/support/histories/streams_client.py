@@ -110,8 +110,10 @@ class StreamsMember:
 
     def _apply(self, response: Any) -> list[str]:
         """Take over what a response says, and return it in words."""
-        self.epoch, self.endpoint_epoch = max(response.member_epoch, 0), response.endpoint_information_epoch
         words = [f"epoch={response.member_epoch}"]
+        if response.member_epoch >= 0 and response.endpoint_information_epoch != self.endpoint_epoch:
+            words.append("new_endpoint_epoch")
+        self.epoch, self.endpoint_epoch = max(response.member_epoch, 0), response.endpoint_information_epoch
         statuses = sorted(STATUSES[status.status_code] for status in response.status or ())
         words += ["status=None"] if response.status is None else statuses
         for role in ROLES:
@@ -130,7 +132,7 @@ class StreamsMember:
             words.append(f"endpoints={self.script.text(sizes)}")
         usual = {"member_id": self.member_id, "heartbeat_interval_ms": 5000, "task_offset_interval_ms": 60_000}
         usual |= {"acceptable_recovery_lag": 10_000, "acceptable_recovery_lag_legacy": 0}
-        usual |= {"endpoint_information_epoch": 0, "topology_description_required": False}
+        usual |= {"topology_description_required": False}
         return words + [f"{name}={getattr(response, name)}" for name in usual if getattr(response, name) != usual[name]]
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from support.clients.transaction_requests import RawProducer
-from support.histories.script import TOPIC, Script, history, label
+from support.histories.script import Script, history, label
 from support.histories.streams_client import (
     ROLES,
     StreamsMember,
@@ -16,7 +16,6 @@ from support.histories.streams_client import (
 
 from logctl.wire.messages import streams_group_heartbeat as wire
 from logctl.wire.messages import streams_group_topology_description_update as description
-from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 from logctl.wire.messages.offset_delete import (
     OffsetDeleteRequest,
     OffsetDeleteRequestPartition,
@@ -144,14 +143,6 @@ def copartitioned_topics_differ(script: Script) -> None:
     a.report()
 
 
-def _note_topics(script: Script, *topics: str) -> None:
-    for topic in topics:
-        request = MetadataRequest([MetadataRequestTopic(name=script.name(topic))], False)
-        partitions = len(script.client.ask(request, 12).topics[0].partitions)
-        own = [f"{entry.name}={entry.value}" for entry in script.configs(topic, kind=TOPIC) if entry.config_source == 1]
-        script.note(f"topic {topic}", label(*sorted(own), partitions=partitions))
-
-
 @history
 def internal_topics_are_created(script: Script) -> None:
     script.create_topic("t", 3)
@@ -176,7 +167,8 @@ def internal_topics_are_created(script: Script) -> None:
     ]
     a = StreamsMember(script, "a", *parts).join()
     a.await_tasks()
-    _note_topics(script, "c0", "derived", "fixed", "c2", "joined")
+    for topic in ("c0", "derived", "fixed", "c2", "joined"):
+        script.note_topic(topic)
     with script.unrecorded():
         [group] = describe_streams_group(script)
     for part in sorted(group.topology.subtopologies, key=lambda part: part.subtopology_id):
@@ -206,7 +198,8 @@ def internal_topics_that_cannot_be_created(script: Script) -> None:
         a.join()
         script.apply_metadata()
         a.report()
-    _note_topics(script, "c", "d")
+    script.note_topic("c")
+    script.note_topic("d")
     describe_streams_group(script)
 
 
