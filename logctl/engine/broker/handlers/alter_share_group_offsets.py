@@ -1,7 +1,8 @@
 """AlterShareGroupOffsets (91), version 0: set the start offsets of a share group without members (KIP-932).
 
 A group that does not exist is made. Each partition succeeds or fails on its own, and loses the delivery counts and
-acknowledgements behind its former start offset. The response leaves when the new state is durable.
+acknowledgements behind its former start offset. The response leaves when the new state is durable. A negative
+partition is UNKNOWN_TOPIC_OR_PARTITION; Apache Kafka fails the request with UNKNOWN_SERVER_ERROR.
 """
 
 from __future__ import annotations

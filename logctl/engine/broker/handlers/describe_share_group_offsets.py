@@ -4,6 +4,11 @@ The lag is the number of offsets from the start offset to the high watermark, le
 acknowledged or archived. A partition without state, or whose start offset is not decided yet, has -1 for both and no
 error; so has an unknown topic, and a group that does not exist has no topics. Only a request for all topics needs the
 group's coordinator; it leaves out the topics that the sender may not describe.
+
+The start offset is the one that held when the leader last wrote the state, so it can be lower than the first unfinished
+record, by another amount than in Apache Kafka. The lag allows for that. Apache Kafka fails with
+UNKNOWN_SERVER_ERROR, or does not respond, for an empty group id and for a partition that a topic lacks;
+here both have no state.
 """
 
 from __future__ import annotations

@@ -2,7 +2,10 @@
 
 The response leaves when the share coordinator has stored the new states. The acknowledgements of a partition succeed or
 fail together; INVALID_RECORD_STATE means that the member does not hold every lock. Version 2 can renew locks. The epoch
--1 closes the session and releases the member's other records.
+-1 closes the session and releases the member's other records. Offsets below the start offset are ignored.
+
+Difference from Apache Kafka: a range from below the start offset to beyond the acquired records is
+INVALID_RECORD_STATE, where Apache Kafka can fail with UNKNOWN_SERVER_ERROR.
 """
 
 from __future__ import annotations

@@ -7,6 +7,9 @@ its session acquires nothing. At the limit of sessions, the refusal comes after 
 Differences from Apache Kafka: a start offset by `latest` or `by_duration` is stored at once; `by_duration` starts at
 the end if no record is recent enough; a new session notices a reset of the group's offsets before it gets records; a
 client above its quota acquires nothing, instead of losing acquired records until their locks expire.
+Records below the log start offset are never delivered, their locks do not hold the window, and they leave the lag when
+a fetch passes them. An unknown acquire mode is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR, and a `batch_size` of 0 gives
+no empty range.
 """
 
 from __future__ import annotations

@@ -216,8 +216,7 @@ class SharePartition(WatchKey):
         offset = window.next_offset(rules.max_locks)
         if window.start < log_start_offset and (offset is None or offset < log_start_offset):
             window.trim(log_start_offset)
-            if log_start_offset >= self.replica.high_watermark:  # no acknowledgement will store it, and lag needs it
-                self._store(window, [], None)
+            self._store(window, [], None)  # the lag needs the new start, and perhaps no acknowledgement will store it
             offset = window.next_offset(rules.max_locks)
         return offset
 
