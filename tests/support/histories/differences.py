@@ -33,9 +33,13 @@ DIFFERENCES: dict[str, list[tuple[str, str, str]]] = {
         ("trimming_passes_a_full_window", "b fetch -> ok", "b fetch -> t-0 100-149x1"),
         ("a_trimmed_record_is_still_locked", "3 accept -> t-0 INVALID_RECORD_STATE", "3 accept -> t-0"),
     ],
+    "A start offset that has followed the log's is stored at once. Apache Kafka counts trimmed records as lag.": [
+        ("trimming_leaves_only_finished_records", "lag -> 2", "lag -> 0"),
+    ],
     "Both engines store the start offset that holds when a write begins, and their writes begin at other moments.": [
         ("read_committed_passes_a_log_of_aborted_records", "start=0 4-6:acknowledgedx1", "start=7"),
         ("closing_releases_records", "(start_offset=3 lag=3)", "(lag=3)"),
+        ("expired_locks_reach_the_delivery_limit", "(lag=0)", "(start_offset=2 lag=0)"),
     ],
     "A new coordinator repeats a streams member's tasks and the endpoints once: a response may have been lost.": [
         (
