@@ -36,12 +36,14 @@ pytestmark = [pytest.mark.xdist_group("clients-java"), pytest.mark.timeout(400)]
 
 LIBRARIES = ("java", "librdkafka", "franz-go")
 PATIENCE_S = 120
+SETTINGS = QUICK_SHARES | {"group.share.record.lock.duration.ms": "60000"}
+"""No lock expires while a test waits for a slow member."""
 ACCEPT, RELEASE, REJECT = ShareOutcome.ACCEPT, ShareOutcome.RELEASE, ShareOutcome.REJECT
 
 
 @pytest.fixture(scope="module")
 def bootstrap(engine: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with started(engine, tmp_path_factory.mktemp("shares"), QUICK_SHARES | ONE_STATE_REPLICA) as node:
+    with started(engine, tmp_path_factory.mktemp("shares"), SETTINGS | ONE_STATE_REPLICA) as node:
         yield node.address
 
 
@@ -184,8 +186,7 @@ def test_a_kill_of_the_leader_loses_no_record_and_no_confirmed_acknowledgement(
 ) -> None:
     """The killed node is also the share coordinator. A member holds the first record throughout, so the start offset
     cannot move, and the acknowledgements must survive as ranges."""
-    settings = QUICK_SHARES | {"group.share.record.lock.duration.ms": "60000"}
-    nodes = apache_cluster(tmp_path, settings, nodes=3) if engine == "apache" else several_up(tmp_path, settings, 3)
+    nodes = apache_cluster(tmp_path, SETTINGS, nodes=3) if engine == "apache" else several_up(tmp_path, SETTINGS, 3)
     libraries, ledger = (*LIBRARIES, "logctl"), Ledger()
     with nodes as bootstrap, ThreadPoolExecutor(len(libraries)) as threads, ExitStack() as at_the_end:
         at_the_end.callback(ledger.is_over.set)
@@ -205,7 +206,7 @@ def test_a_kill_of_the_leader_loses_no_record_and_no_confirmed_acknowledgement(
 
             def have_worked() -> bool:
                 assert not [run.result() for run in runs if run.done()]
-                queue.add_numbers(3)
+                queue.add_numbers(1)
                 return len({library for library, offset in ledger.confirmed[:] if offset >= before}) == len(libraries)
 
             wait_until(have_worked, "a confirmed acknowledgement of each member", PATIENCE_S)
