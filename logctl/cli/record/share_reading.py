@@ -224,10 +224,14 @@ class ShareReading:
         return None
 
     def _start_notes(self) -> list[str]:
-        """Returns what to say if the group will pass over records, because it begins to read a topic at its end."""
+        """Returns what to say if the group will pass over records, because it begins to read a topic at its end.
+
+        Apache Kafka stores a start offset only with the first acknowledgement. Until then the group starts at the end
+        again whenever it has been without members."""
         cluster, group, deadline = self._session.cluster, self._consumer.group, Deadline(self._session.timeout_s)
         starts = self._start_offsets()
-        if starts is None or not (new := [partition for partition in self._partitions if partition not in starts]):
+        started = {partition for partition, start in (starts or {}).items() if start.offset >= 0}
+        if starts is None or not (new := [partition for partition in self._partitions if partition not in started]):
             return []
         start, topics = None, []
         with suppress(LogctlError, ValueError):  # a member needs no right to read the group's settings
@@ -241,7 +245,7 @@ class ShareReading:
         unless = "" if start else f", unless its {_START_SETTING} says otherwise"
         reset = f"logctl group reset {quote(group)} {' '.join(f'--topic {topic}' for topic in topics)} --to-earliest"
         return [
-            f"share group {group} is new in {', '.join(topics)}, and starts after the last record{unless}",
+            f"share group {group} has no start offset in {', '.join(topics)}, and starts after the last record{unless}",
             f"hint: for the older records, stop the members and run `{reset}`; before a group's first read, "
             f"`logctl config set --group GROUP {_START_SETTING}=earliest` does the same",
         ]

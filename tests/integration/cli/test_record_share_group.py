@@ -235,11 +235,11 @@ def test_a_member_needs_only_the_right_to_read_and_a_denied_acknowledgement_is_r
     assert logctl("record", "produce", topic, stdin="old\n").code == 0
     allow_reading("User:ANONYMOUS", "--group", topic)
     assert "unless its share.auto.offset.reset" in logctl(*words).err
-    assert logctl("record", "produce", topic, stdin="new\n").code == 0
+    assert logctl("group", "reset", topic, "--topic", topic, "--to-earliest", "-y").code == 0
     process = spawn(*words, "-n", "1", "--follow")
     wait_for_output(process)
     allow_reading("User:other", "--topic", topic)
-    assert (process.communicate(timeout=60)[0], process.returncode) == (b"new\n", 8)
+    assert (process.communicate(timeout=60)[0], process.returncode) == (b"old\n", 8)
 
 
 def test_a_consumer_group_cannot_be_joined(logctl: Logctl, topic: str) -> None:
