@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from support.histories.script import Script, history
 from support.histories.share_client import (
     EARLIEST,
@@ -96,8 +98,9 @@ def session_without_a_member_or_a_state(script: Script) -> None:
     stranger.finish("accept")
     script.create_topic("u")
     stranger.acknowledge("u-0 0 accept")
-    stranger.fetch("u-0", share_session_epoch=0, wait=True)
-    ShareMember(script, "a", "nobody").fetch(wait=True)
+    outsider = ShareMember(script, "a", "nobody")
+    for fetch in (partial(stranger.fetch, "u-0", share_session_epoch=0), outsider.fetch):
+        script.until(fetch, lambda _: script.lines[-1].endswith("ERROR"))
 
 
 @history
