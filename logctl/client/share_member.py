@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from logctl.client.admin.groups import serves_groups
-from logctl.client.capabilities import need
+from logctl.client.capabilities import ask_each, need
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
 from logctl.client.group_member import ask_coordinator
@@ -40,8 +40,20 @@ def need_share_groups(cluster: Cluster, deadline: Deadline) -> None:
     if not serves_groups(cluster, "share", deadline):
         raise NotOffered(
             "share groups are switched off in this cluster: the feature share.version is 0",
-            "run `logctl cluster feature-upgrade share.version=1`",
+            f"run `logctl cluster feature-upgrade share.version={_highest_level(cluster, deadline)}`",
         )
+
+
+def _highest_level(cluster: Cluster, deadline: Deadline) -> int:
+    """Returns the highest share.version that all answering brokers support, and at least 1."""
+    cluster.refresh(deadline, ())
+    levels = (
+        feature.max_version
+        for answer in ask_each(cluster, deadline).answers.values()
+        for feature in answer.supported_features
+        if feature.name == "share.version"
+    )
+    return max(1, min(levels, default=1))
 
 
 class ShareMember:

@@ -239,8 +239,10 @@ def _open(session: Session, group: str | None, consumer: Consumer) -> Callable[[
         consumer.open(session.deadline)
         return lambda: None
     from logctl.admin.groups.reader import GroupReader
+    from logctl.cli.record.output import check_stdout_open
     from logctl.cli.shell.confirm import check_allowed
 
+    check_stdout_open(group)
     check_allowed(session, "group.read", f"read topics as a member of group {group}")
     consumer.waits_for_partitions = True
     reader = GroupReader(session.cluster, group, consumer, session.timeout_s, sys.stdout.flush)

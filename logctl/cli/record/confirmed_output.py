@@ -1,8 +1,9 @@
 """Writes records to stdout without blocking, and knows which of them have arrived.
 
 A record has arrived in a file or at a terminal when it is written and flushed. A pipe loses its content when its reader
-ends, so there a record has arrived only when it was read. Where the system does not report the content of a pipe,
-the written records count.
+ends, and a reader takes all that the pipe holds, whether it has a use for it or not. A pipe therefore holds one record
+at a time, and the record has arrived when it was read: the reader has asked for more, and has got only this record.
+Where the system does not report the content of a pipe, the written records count.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import select
 import stat
 import sys
 import termios
+import time
 from collections import deque
 from typing import Final
 
@@ -23,7 +25,7 @@ from logctl.cli.shell.streams import ReaderGone
 
 _PIECE_BYTES: Final = select.PIPE_BUF
 """A writable pipe takes this much at once, and does not mix it with the output of other processes."""
-_FIRST_PAUSE_S: Final = 0.0002
+_FIRST_PAUSE_S: Final = 0.00002
 
 
 class ConfirmedOutput:
@@ -36,54 +38,50 @@ class ConfirmedOutput:
             self._descriptor = None
         self._is_pipe = self._descriptor is not None and stat.S_ISFIFO(os.fstat(self._descriptor).st_mode)
         self._is_terminal = sys.stdout.isatty()
-        self._pieces: deque[bytes] = deque()
-        self._ends: deque[int] = deque()
-        """For each record that has not arrived, the number of bytes up to its end."""
-        self._added_bytes = self._written_bytes = 0
+        self._records: deque[memoryview] = deque()
+        """What is left to write of each record that has not arrived."""
         self._pause_s = _FIRST_PAUSE_S
 
     @property
     def is_busy(self) -> bool:
-        return bool(self._ends)
+        return bool(self._records)
 
     def add(self, data: bytes) -> None:
         """Queue a record. Control characters are spelt out at a terminal."""
         if self._is_terminal:
             text = neutral_text(data.decode("utf-8", "backslashreplace"))
             data = text.encode(sys.stdout.encoding, "backslashreplace")
-        self._added_bytes += len(data)
-        self._ends.append(self._added_bytes)
-        if self._pieces and len(self._pieces[-1]) + len(data) <= _PIECE_BYTES:
-            self._pieces[-1] += data
-        else:
-            self._pieces.extend(data[start : start + _PIECE_BYTES] for start in range(0, len(data), _PIECE_BYTES))
+        self._records.append(memoryview(data))
 
-    def advance(self) -> None:
-        """Write the next piece, or wait briefly for the reader. Raises ReaderGone and OutputLost."""
-        if not self._pieces:
-            if self._unread_bytes():
-                self.check_reader(self._pause_s)
-                self._pause_s = min(2 * self._pause_s, SIGNAL_CHECK_S / 4)
-        elif self._descriptor is None or select.select([], [self._descriptor], [], SIGNAL_CHECK_S)[1]:
-            output.write_bytes(self._pieces[0], at_once=True)
-            self._written_bytes += len(self._pieces.popleft())
-            self._pause_s = _FIRST_PAUSE_S
+    def advance(self) -> bool:
+        """Write a piece of the first record, or wait briefly for the reader. Returns whether the record has arrived.
+        Raises ReaderGone and OutputLost."""
+        if rest := self._records[0]:
+            if self._descriptor is None or select.select([], [self._descriptor], [], SIGNAL_CHECK_S)[1]:
+                output.write_bytes(bytes(rest[:_PIECE_BYTES]), at_once=True)
+                self._records[0], self._pause_s = rest[_PIECE_BYTES:], _FIRST_PAUSE_S
+        elif self._unread_bytes():
+            time.sleep(self._pause_s)
+            self._pause_s = min(2 * self._pause_s, SIGNAL_CHECK_S / 4)
+        is_abandoned = self._is_abandoned()  # asked first: a reader may take its last record and end at any moment
+        if not self._records[0] and not self._unread_bytes():
+            self._records.popleft()
+            return True
+        if is_abandoned:
+            raise ReaderGone
+        return False
 
-    def take_arrived(self) -> int:
-        """Returns how many more records have arrived since the last call."""
-        arrived_bytes, count = self._written_bytes - self._unread_bytes(), 0
-        while self._ends and self._ends[0] <= arrived_bytes:
-            self._ends.popleft()
-            count += 1
-        return count
+    def check_reader(self) -> None:
+        """Raises ReaderGone if the output is a pipe that has lost its reader."""
+        if self._is_abandoned():
+            raise ReaderGone
 
-    def check_reader(self, wait_s: float = 0.0) -> None:
-        """Raises ReaderGone if the output is a pipe that has lost its reader, or loses it within `wait_s`."""
-        if self._is_pipe and self._descriptor is not None:
-            watch = select.poll()
-            watch.register(self._descriptor, 0)
-            if watch.poll(wait_s * 1000):
-                raise ReaderGone
+    def _is_abandoned(self) -> bool:
+        if not self._is_pipe or self._descriptor is None:
+            return False
+        watch = select.poll()
+        watch.register(self._descriptor, 0)
+        return bool(watch.poll(0))
 
     def _unread_bytes(self) -> int:
         if not self._is_pipe or self._descriptor is None:

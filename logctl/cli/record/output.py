@@ -16,6 +16,7 @@ from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.span_reader import Notice
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked
@@ -128,6 +129,15 @@ def read_records(
     return code
 
 
+def check_stdout_open(group: str) -> None:
+    """Raises UsageError if the command began with stdout closed: the group would move past records that nobody saw."""
+    if sys.__stdout__ is None:
+        raise UsageError(
+            f"stdout is closed, so group {group} would lose the records that are read",
+            "redirect the output to a file, or to /dev/null to discard the records",
+        )
+
+
 def consume_for(
     session: Session, group: str, topics: Sequence[str], options: ConsumeOptions, printed: Printed
 ) -> int | None:
@@ -135,6 +145,7 @@ def consume_for(
     from logctl.admin.groups.reader import GroupReader
     from logctl.cli.shell.confirm import check_allowed
 
+    check_stdout_open(group)
     check_allowed(session, "group.read", f"read topics as a member of group {group}")
     consumer = Consumer(session.cluster, topics, options)
     consumer.waits_for_partitions = options.stop is None

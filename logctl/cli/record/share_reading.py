@@ -10,7 +10,7 @@ releases by closing its sessions: it uses one delivery of each record, not all.
 from __future__ import annotations
 
 import time
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from shlex import quote
@@ -20,14 +20,16 @@ from logctl.admin.records.text import CountedRecord, Undecodable
 from logctl.admin.wording import counted
 from logctl.cli.record.confirmed_output import ConfirmedOutput
 from logctl.cli.record.input import Interrupts
+from logctl.cli.record.output import Printed, check_stdout_open
 from logctl.cli.shell import output
 from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
+from logctl.cli.shell.streams import OutputLost, ReaderGone
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.offsets import StartOffset, fetch_start_offsets
 from logctl.client.consumer import ConsumeOptions, Delivered
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, ranges
+from logctl.client.positions import TopicPartition
 from logctl.client.read_errors import partition_text
 from logctl.client.share_consumer import FailedAcknowledgement, LockedRecord, ShareConsumer
 from logctl.client.share_session import ShareOutcome
@@ -42,7 +44,6 @@ from logctl.common.errors import (
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.cli.record.output import Printed
 
 RecordText = Callable[[LockedRecord], bytes | None]
 """Returns the output for a record, or None to reject the record."""
@@ -53,6 +54,12 @@ _FETCH_WORTH_S: Final = 0.5
 _LINGER_S: Final = 2.0
 """How long a read without --follow waits for unfinished records. A leader that loads a group's state has none."""
 _START_SETTING: Final = "share.auto.offset.reset"
+_LIMIT_SETTING: Final = "share.delivery.count.limit"
+_OUTCOME_WORDS: Final = {
+    ShareOutcome.ACCEPT: "accepted",
+    ShareOutcome.REJECT: "rejected",
+    ShareOutcome.RELEASE: "released",
+}
 
 
 class ShareChoice(NamedTuple):
@@ -94,23 +101,39 @@ class ShareReading:
         self._partitions: list[TopicPartition] = []
         self._output = ConfirmedOutput()
         self._refused = self._unknown = 0
+        self._outcomes = Counter[ShareOutcome]()
+        """Of the handled records, without the failed acknowledgements."""
+        self._waiting: deque[LockedRecord] = deque()
+        """The acquired records that have not arrived in the output."""
 
     def run(self, text_of: RecordText, head: bytes = b"") -> None:
         """Read until the options or a signal end the run. Raises the errors of the consumer and of the output."""
         session, consumer = self._session, self._consumer
+        check_stdout_open(consumer.group)
         check_allowed(session, "group.read", f"read topics as a member of share group {consumer.group}")
         self._partitions = consumer.check(session.deadline)
         notes = self._start_notes()
-        output.write_bytes(head, at_once=True)
+        self._output.add(head)
         with self.interrupts:
+            while self._output.is_busy and not self.interrupts.pending:
+                self._output.advance()
             try:
-                if self._options.at_most != 0:
+                if self._options.at_most != 0 and not self.interrupts.pending:
                     consumer.heartbeat()
                     for sentence in notes:
                         output.note(sentence)
                     self._read(text_of)
+            except (ReaderGone, OutputLost) as error:
+                self._explain_early_end(
+                    "the output was closed" if isinstance(error, ReaderGone) else "the output failed"
+                )
+                if isinstance(error, ReaderGone):
+                    self.check_acknowledged()
+                raise
             finally:
                 consumer.close()
+            if self._waiting:
+                self._explain_early_end("interrupted")
 
     def check_acknowledged(self) -> None:
         """Raises if records were written whose acknowledgement failed."""
@@ -170,7 +193,8 @@ class ShareReading:
 
     def _write(self, records: list[LockedRecord], text_of: RecordText) -> None:
         """Acknowledge what arrives, also if the output fails or a record cannot be turned into text."""
-        waiting: deque[tuple[LockedRecord, ShareOutcome]] = deque()
+        waiting = self._waiting = deque(records)
+        outcomes: deque[ShareOutcome] = deque()
         arrived: list[tuple[LockedRecord, ShareOutcome]] = []
         failure = None
         for locked in records:
@@ -179,13 +203,13 @@ class ShareReading:
             except LogctlError as error:
                 failure = error
                 break
-            waiting.append((locked, ShareOutcome.REJECT if data is None else self._outcome))
+            outcomes.append(ShareOutcome.REJECT if data is None else self._outcome)
             self._output.add(data or b"")
         due = Deadline(_FETCH_WORTH_S)
         try:
             while self._output.is_busy and not self.interrupts.pending:
-                self._output.advance()
-                arrived += [waiting.popleft() for _ in range(self._output.take_arrived())]
+                if self._output.advance():
+                    arrived.append((waiting.popleft(), outcomes.popleft()))
                 if due.expired:
                     self._acknowledge(arrived)
                     due.renew()
@@ -193,7 +217,7 @@ class ShareReading:
                     sentence = f"{partition_text(failed.partition)}: the locks were not renewed: {failed.error.message}"
                     self._session.cluster.warn_operator(sentence)
         finally:
-            self._acknowledge(arrived + [waiting.popleft() for _ in range(self._output.take_arrived())])
+            self._acknowledge(arrived)
         if failure is not None:
             raise failure
 
@@ -201,9 +225,14 @@ class ShareReading:
         """Empties `arrived`. Raises AccessDenied."""
         outcomes, arrived[:] = arrived[:], []
         self.handled += len(outcomes)
+        self._outcomes.update(outcome for _, outcome in outcomes)
         if self._releases_at_end:
             outcomes = [(locked, outcome) for locked, outcome in outcomes if outcome is not ShareOutcome.RELEASE]
         for failed in self._consumer.acknowledge(outcomes):
+            places = {(failed.partition, offset) for offset in failed.offsets}
+            self._outcomes.subtract(
+                outcome for locked, outcome in outcomes if (locked.partition, locked.record.offset) in places
+            )
             if isinstance(failed.error, DeadlineExceeded):
                 self._unknown += len(failed.offsets)
             else:
@@ -212,6 +241,24 @@ class ShareReading:
             if isinstance(failed.error, AccessDenied):
                 raise AccessDenied(sentence, failed.error.hint)
             self._session.front_end.warn(sentence)
+
+    def _explain_early_end(self, cause: str) -> None:
+        """Say what became of the acquired records. Closing the consumer releases the waiting records."""
+        counts = self._outcomes + Counter({ShareOutcome.RELEASE: len(self._waiting)})
+        totals = [
+            f"{counted(counts[outcome], 'record')} {word}"
+            for outcome, word in _OUTCOME_WORDS.items()
+            if counts[outcome] or outcome is self._outcome
+        ]
+        output.note(f"{cause}: {', '.join(totals)}")
+        if self._waiting:
+            used, limit = max(locked.delivery_count for locked in self._waiting), self._setting(_LIMIT_SETTING)
+            output.note(
+                f"each released record has used a delivery (the most used: {used}{f' of {limit}' if limit else ''}); "
+                "after its last delivery a record does not come again, and goes to the group's dead-letter queue, "
+                "if it has one"
+            )
+            output.note("hint: -n acquires only that number of records")
 
     # -- where the group stands ----------------------------------------------------------------------------------------
 
@@ -223,30 +270,36 @@ class ShareReading:
             return fetch_start_offsets(consumer.coordinators, [consumer.group], failures, deadline).get(consumer.group)
         return None
 
+    def _setting(self, name: str) -> str | None:
+        """Returns a setting of the group, or None: a member needs no right to read the settings."""
+        with suppress(LogctlError, ValueError):
+            entity, deadline = Entity("group", self._consumer.group), Deadline(self._session.timeout_s)
+            [setting] = describe_settings(self._session.cluster, entity, deadline, [name])
+            return setting.value
+        return None
+
     def _start_notes(self) -> list[str]:
-        """Returns what to say if the group will pass over records, because it begins to read a topic at its end.
+        """Returns what to say if the group may pass over records, because it begins to read a partition at its end.
 
         Apache Kafka stores a start offset only with the first acknowledgement. Until then the group starts at the end
-        again whenever it has been without members."""
-        cluster, group, deadline = self._session.cluster, self._consumer.group, Deadline(self._session.timeout_s)
+        again whenever it has been without members, so an empty partition needs the note too."""
         starts = self._start_offsets()
-        started = {partition for partition, start in (starts or {}).items() if start.offset >= 0}
-        if starts is None or not (new := [partition for partition in self._partitions if partition not in started]):
+        if starts is None:
             return []
-        start, topics = None, []
-        with suppress(LogctlError, ValueError):  # a member needs no right to read the group's settings
-            [setting] = describe_settings(cluster, Entity("group", group), deadline, [_START_SETTING])
-            start = setting.value
-        with suppress(LogctlError):
-            held = ranges(cluster, new, False, deadline) if start in ("latest", None) else {}
-            topics = sorted({topic for (topic, _), span in held.items() if span.end > span.first})
-        if not topics:
+        new: dict[str, list[str]] = {}
+        for topic, number in self._partitions:
+            if (topic, number) not in starts or starts[topic, number].offset < 0:
+                new.setdefault(topic, []).append(str(number))
+        if not new or (start := self._setting(_START_SETTING)) not in ("latest", None):
             return []
+        counts, group = Counter(topic for topic, _ in self._partitions), self._consumer.group
+        places = [name if len(new[name]) == counts[name] else f"{name}:{','.join(new[name])}" for name in sorted(new)]
         unless = "" if start else f", unless its {_START_SETTING} says otherwise"
-        reset = f"logctl group reset {quote(group)} {' '.join(f'--topic {topic}' for topic in topics)} --to-earliest"
+        reset = f"logctl group reset {quote(group)} {' '.join(f'--topic {place}' for place in places)} --to-earliest"
         return [
-            f"share group {group} has no start offset in {', '.join(topics)}, and starts after the last record{unless}",
-            f"hint: for the older records, stop the members and run `{reset}`; before a group's first read, "
+            f"share group {group} has no start offset in {', '.join(places)}, and starts after the last record"
+            f"{unless}; on Apache Kafka every run starts there again, until a record is acknowledged",
+            f"hint: to skip no record, stop the members and run `{reset}`; before a group's first read, "
             f"`logctl config set --group GROUP {_START_SETTING}=earliest` does the same",
         ]
 

@@ -139,18 +139,60 @@ def test_a_new_group_starts_at_the_end_and_the_hint_brings_the_older_records(log
     assert logctl(*words, "-n", "1", "--follow") == (0, "old\n", "")
 
 
+def test_empty_partitions_without_a_start_offset_are_named_and_the_hint_resets_no_other(
+    logctl: Logctl, name: str
+) -> None:
+    topic = make_topic(logctl, name, "--partitions", "3")
+    words = "record", "consume", topic, "--share-group", topic
+    assert f"--topic {topic} --to-earliest" in logctl(*words).err
+    assert logctl("group", "reset", topic, "--topic", topic, "--to-earliest", "-y").code == 0
+    assert logctl("topic", "alter", topic, "--partitions", "5", "-y").code == 0
+    assert f"--topic {topic}:3,4 --to-earliest" in logctl(*words).err
+
+
 # -- outputs that fail or block ----------------------------------------------------------------------------------------
 
 
-def test_a_closed_pipe_accepts_only_what_was_read(queue: Queue, spawn: Spawn) -> None:
-    queue.add("abcd")
+def test_a_reader_that_takes_all_that_the_pipe_holds_gets_one_record_at_a_time(queue: Queue, spawn: Spawn) -> None:
+    queue.add("abcdefgh")
     process = spawn(*queue.words, "--follow")
     assert process.stdout is not None
-    assert process.stdout.readline() + process.stdout.readline() == b"a\nb\n"
+    assert process.stderr is not None
+    assert [process.stdout.read(4096) for _ in range(4)] == [b"a\n", b"b\n", b"c\n", b"d\n"]
     wait_for_output(process)
     process.stdout.close()
     assert process.wait(60) == 0
-    assert [entry[0] for entry in queue.take(2)] == ["c", "d"]
+    assert b"4 records accepted" in process.stderr.read()
+    assert [entry[0] for entry in queue.take(4)] == list("efgh")
+
+
+def test_a_pipe_that_is_never_read_reports_the_used_delivery(queue: Queue, spawn: Spawn) -> None:
+    queue.add("a")
+    process = spawn(*queue.words, "--follow")
+    assert process.stdout is not None
+    assert process.stderr is not None
+    wait_for_output(process)
+    process.stdout.close()
+    notes = process.stderr.read().decode()
+    assert all(words in notes for words in ("0 records accepted", "1 record released", "1 of 5", "dead-letter"))
+    assert queue.take(1) == ["a:2"]
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "record consume {name} --share-group {name}",
+        "record consume {name} --group {name}-other",
+        "apache kafka-console-consumer.sh --bootstrap-server {bootstrap} --topic {name} --group other --timeout-ms 1",
+    ],
+)
+def test_a_member_refuses_a_closed_stdout(queue: Queue, bootstrap: str, words: str) -> None:
+    queue.add("a")
+    closed = ["bash", "-c", '"$@" >&-', "bash", *command(*words.format(name=queue.name, bootstrap=bootstrap).split())]
+    done = subprocess.run(closed, env=environment(bootstrap), capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == (1 if words.startswith("apache") else 2)
+    assert "stdout is closed" in done.stderr
+    assert queue.take(1) == ["a:1"]
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
@@ -255,7 +297,7 @@ def test_a_cluster_without_share_groups_names_the_remedy(engine: str, tmp_path: 
         assert disabled.code == 0, disabled.err
         done = run_in_process("record", "consume", "jobs", "--share-group", "workers", bootstrap=node.address)
     assert done.code == 1
-    assert "feature-upgrade share.version=1" in done.err
+    assert "feature-upgrade share.version=2" in done.err
 
 
 # -- Apache Kafka's script ---------------------------------------------------------------------------------------------
