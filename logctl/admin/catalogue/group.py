@@ -268,7 +268,9 @@ def lag(
     or --watch. Replaces kafka-consumer-groups --describe.
 
     For a share group, COMMITTED is the start offset and the lag counts unfinished records. logctl nodes also report how
-    many are waiting, in flight and redelivered, and the record at the front of the window.
+    many are waiting, in flight and redelivered, and the record at the front of the window. The lag includes aborted
+    records until a member fetches past them. Apache Kafka does not report which record is the first unfinished one, so
+    the time lag may be a minimum there.
 
     With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
     part of the cluster did not respond, and 7 if no broker responded. Brokers omit the groups and topics that the user

@@ -99,4 +99,4 @@ def _is_unassigned(lag: GroupLag) -> bool:
 
 
 def _position(entry: PartitionLag) -> _Position:
-    return entry.topic, entry.partition, None if entry.committed is None else max(entry.committed, entry.start or 0)
+    return entry.topic, entry.partition, None if entry.committed is None else entry.aged_offset

@@ -7,14 +7,7 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.causes.evidence import Evidence
 from logctl.admin.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
-from logctl.admin.groups.dead_letters import (
-    ENABLE_SETTING,
-    FEATURE,
-    FEATURE_LEVEL,
-    PREFIX_SETTING,
-    TOPIC_SETTING,
-    DeadLetterTopic,
-)
+from logctl.admin.groups.dead_letters import ENABLE_SETTING, DeadLetterTopic
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
 from logctl.client.admin.group_kinds import SHARE
 
@@ -66,23 +59,16 @@ def _dead_letters(group: str, topic: DeadLetterTopic) -> Cause:
     enabled = {ENABLE_SETTING: "true"}
     remedies: list[Remedy] = []
     if topic.fault == "missing":
-        detail, hint = "does not exist", f"create the topic with {ENABLE_SETTING}=true"
         remedies = [change_remedy("create the dead-letter topic", "topic create", topics=[topic.name], config=enabled)]
     elif topic.fault == "not-enabled":
-        detail, hint = "is not enabled for dead letters", f"set {ENABLE_SETTING}=true on the topic"
         remedies = [change_remedy("enable the dead-letter topic", "config set", topic=[topic.name], settings=enabled)]
-    elif topic.fault == "feature-off":
-        detail = f"is not used, because the feature {FEATURE} is below {FEATURE_LEVEL}"
-        hint = f"run `logctl cluster feature-upgrade {FEATURE}={FEATURE_LEVEL}`"
-    else:
-        detail = f"lacks the prefix '{topic.prefix}'"
-        hint = f"set the group's {TOPIC_SETTING} to a name that begins with the brokers' {PREFIX_SETTING}"
+    detail, hint = topic.explained()
     return cause(
         "group-dead-letters",
         "warning",
         f"group {group}",
         f"Group {group} cannot write dead letters",
-        f"dead-letter topic {topic.name} {detail}",
+        detail,
         hint=hint,
         effects=["rejected records, and records at the delivery limit, are archived without a dead letter"],
         remedies=remedies,

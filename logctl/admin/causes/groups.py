@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.causes.emergency_limits import restoring_remedies
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.group_setup import setup_causes
-from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, read_remedy
+from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.causes.settings import duration_setting, size_setting
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.lag_words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS
@@ -141,7 +141,9 @@ def _is_stuck(backlog: Backlog, verdict: LagVerdict) -> bool:
 
 def _next_offset(entry: PartitionLag) -> int:
     """Transaction markers, aborted batches and compaction gaps may lie between the committed offset and the record."""
-    return (entry.committed or 0) if entry.oldest_offset is None else entry.oldest_offset
+    return (
+        (entry.committed or 0) if entry.oldest_offset is None or entry.front_until is not None else entry.oldest_offset
+    )
 
 
 def _is_new(evidence: Evidence, entry: PartitionLag) -> bool:
@@ -187,7 +189,8 @@ def _unread_text(evidence: Evidence, stuck: Sequence[Judged]) -> str:
     oldest_ms = _oldest(stuck)[0].oldest_ms
     if growth:
         return f"{counted(unread, 'record')} unread (+{rate_count_text(growth)})"
-    age = "" if oldest_ms is None else f", the oldest {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
+    oldest = "the oldest at least" if any(entry.front_until is not None for entry, _ in stuck) else "the oldest"
+    age = "" if oldest_ms is None else f", {oldest} {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
     return f"{counted(unread, 'record')} unread{age}"
 
 
@@ -203,6 +206,9 @@ def _partition_text(entry: PartitionLag) -> str:
 
 
 def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
+    if entry.front_until is not None:
+        peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
+        return [read_remedy("show the records that may be unfinished", peek)]
     topic, number, offset = entry.topic, entry.partition, _next_offset(entry)
     words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
     words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]

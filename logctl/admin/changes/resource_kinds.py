@@ -19,6 +19,7 @@ _KAFKA: Final = (
         shown_by="topic describe",
         consequences=_assessors(
             "service_topics:of_service_topics",
+            "dead_letters:of_dead_letters",
             "deletions:of_deleted_topics",
             "retention:of_retention",
             "retention:of_unused_retention",
@@ -32,7 +33,9 @@ _KAFKA: Final = (
     ResourceKind(
         "config",
         "logctl.admin.configs.changes",
-        consequences=_assessors("inherited_settings:of_broker_settings", "inherited_settings:of_defaults"),
+        consequences=_assessors(
+            "dead_letters:of_dead_letters", "inherited_settings:of_broker_settings", "inherited_settings:of_defaults"
+        ),
     ),
     ResourceKind(
         "broker",
@@ -46,7 +49,7 @@ _KAFKA: Final = (
         "logctl.admin.nodes.features",
         "observe_features",
         shown_by="cluster features",
-        consequences=_assessors("features:of_features"),
+        consequences=_assessors("features:of_features", "dead_letters:of_dead_letters"),
     ),
     ResourceKind(
         "partition",

@@ -17,7 +17,7 @@ FEATURE_LEVEL: Final = 2
 TOPIC_SETTING: Final = "errors.deadletterqueue.topic.name"
 ENABLE_SETTING: Final = "errors.deadletterqueue.group.enable"
 PREFIX_SETTING: Final = "errors.deadletterqueue.topic.name.prefix"
-_CREATE_SETTING: Final = "errors.deadletterqueue.auto.create.topics.enable"
+CREATE_SETTING: Final = "errors.deadletterqueue.auto.create.topics.enable"
 
 
 class DeadLetterTopic(NamedTuple):
@@ -27,32 +27,75 @@ class DeadLetterTopic(NamedTuple):
     fault: Literal["missing", "not-enabled", "wrong-prefix", "feature-off"] | None
     prefix: str = ""
 
+    def explained(self) -> tuple[str, str]:
+        """Return the fault as a sentence, and its remedy."""
+        if self.fault == "missing":
+            detail, hint = "does not exist", f"create the topic with {ENABLE_SETTING}=true"
+        elif self.fault == "not-enabled":
+            detail, hint = "is not enabled for dead letters", f"set {ENABLE_SETTING}=true on the topic"
+        elif self.fault == "feature-off":
+            detail = f"is not used, because the feature {FEATURE} is below {FEATURE_LEVEL}"
+            hint = f"run `logctl cluster feature-upgrade {FEATURE}={FEATURE_LEVEL}`"
+        else:
+            detail = f"lacks the prefix '{self.prefix}'"
+            hint = f"set the group's {TOPIC_SETTING} to a name that begins with the brokers' {PREFIX_SETTING}"
+        return f"dead-letter topic {self.name} {detail}", hint
+
+
+class DeadLetterSetup(NamedTuple):
+    """What decides whether topics take dead letters. `enabled`: by topic that exists; None if its settings cannot be
+    read. `broker`: the brokers' settings."""
+
+    has_feature: bool
+    enabled: Mapping[str, bool | None]
+    broker: Mapping[str, str | None]
+
+    def checked(self, topic: str) -> DeadLetterTopic | None:
+        """Return the topic with its fault; None if that is unknown."""
+        prefix = self.broker.get(PREFIX_SETTING) or ""
+        if not self.has_feature:
+            return DeadLetterTopic(topic, "feature-off")
+        if not topic.startswith(prefix):
+            return DeadLetterTopic(topic, "wrong-prefix", prefix)
+        if topic not in self.enabled:
+            return DeadLetterTopic(topic, None if is_true(self.broker.get(CREATE_SETTING)) else "missing")
+        if self.enabled[topic] is None:
+            return None
+        return DeadLetterTopic(topic, None if self.enabled[topic] else "not-enabled")
+
 
 def dead_letter_topics(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, DeadLetterTopic]:
     """Return the dead-letter topic of each share group that has one, with at most four requests. Groups and topics
     whose settings cannot be read are left out."""
     with suppress(LogctlError):
         if topics := group_values(cluster, groups, TOPIC_SETTING, deadline):
-            features = cluster.ask(versions_request(), deadline).finalized_features
-            if not any(feature.name == FEATURE and feature.max_version_level >= FEATURE_LEVEL for feature in features):
-                return {group: DeadLetterTopic(topic, "feature-off") for group, topic in topics.items()}
-            entries, refused = topic_configs(cluster, set(topics.values()), deadline, [ENABLE_SETTING])
-            enabled = {topic: any(entry.value == "true" for entry in entries[topic]) for topic in entries}
-            broker = _broker_values(cluster, deadline)
-            return {group: _checked(topic, enabled, broker) for group, topic in topics.items() if topic not in refused}
+            setup = read_setup(cluster, set(topics.values()), deadline)
+            return {group: checked for group, topic in topics.items() if (checked := setup.checked(topic))}
     return {}
 
 
-def _broker_values(cluster: Cluster, deadline: Deadline) -> dict[str, str | None]:
+def read_setup(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> DeadLetterSetup:
+    """Return the setup of these topics, with three requests."""
+    features = cluster.ask(versions_request(), deadline).finalized_features
+    has_feature = any(feature.name == FEATURE and feature.max_version_level >= FEATURE_LEVEL for feature in features)
+    enabled = enabled_topics(cluster, topics, deadline)
+    if not cluster.brokers:
+        cluster.refresh(deadline)
     broker = Entity("broker", str(min(cluster.brokers)))
-    configs = describe_each(cluster, [broker], deadline, (PREFIX_SETTING, _CREATE_SETTING)).answers.get(broker, ())
-    return {config.name: config.value for config in configs}
+    configs = describe_each(cluster, [broker], deadline, (PREFIX_SETTING, CREATE_SETTING)).answers.get(broker, ())
+    return DeadLetterSetup(has_feature, enabled, {config.name: config.value for config in configs})
 
 
-def _checked(topic: str, enabled: Mapping[str, bool], broker: Mapping[str, str | None]) -> DeadLetterTopic:
-    prefix = broker.get(PREFIX_SETTING) or ""
-    if not topic.startswith(prefix):
-        return DeadLetterTopic(topic, "wrong-prefix", prefix)
-    if topic not in enabled:
-        return DeadLetterTopic(topic, None if broker.get(_CREATE_SETTING) == "true" else "missing")
-    return DeadLetterTopic(topic, None if enabled[topic] else "not-enabled")
+def enabled_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, bool | None]:
+    """Return, for each topic that exists, whether it is enabled for dead letters; None if that cannot be read."""
+    entries, refused = topic_configs(cluster, topics, deadline, [ENABLE_SETTING])
+    enabled = {
+        topic: any(entry.name == ENABLE_SETTING and is_true(entry.value) for entry in configs)
+        for topic, configs in entries.items()
+    }
+    return {**dict.fromkeys(refused), **enabled}
+
+
+def is_true(value: object) -> bool:
+    """Return whether brokers read the value of a setting as true."""
+    return str(value).strip().lower() == "true"

@@ -14,7 +14,10 @@ the end may be nothing but control batches. `times` says when to look. Where the
 answers the second question alone, for any number of partitions.
 
 Share groups have no commits. They begin at a start offset, and newer clusters report their lag themselves, because
-records behind the start may be finished already. The leaders of logctl also report each partition's window.
+records behind the start may be finished already. The leaders of logctl also report each partition's window. The
+stored start offset is one acknowledgement late, so logctl's share coordinators report the first unfinished record.
+Without either report, that record lies between the start offset and the end minus the lag. The age is then taken at the
+later bound, which gives the least that the time lag can be.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
 from logctl.client.admin.partition_offsets import Edges, edges
-from logctl.client.admin.share_windows import ReportedWindow, share_windows
+from logctl.client.admin.share_windows import NO_REPORT, ReportedWindow, ShareReport, share_reports
 from logctl.client.capabilities import lacking
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
@@ -59,7 +62,9 @@ class PartitionLag(NamedTuple):
     is unknown. `member` reads it now, if any does. `oldest_ms`, `oldest_offset`: of the oldest unread record, where
     it was looked for; `read_all`: that look found nothing left to read. `reported`: the cluster's own count.
     `waits_for`: the open transaction that the last stable offset waits for. Of a share group, `sharers`: all members
-    that are assigned the partition (None in other groups); `window`: where the leader reports it."""
+    that are assigned the partition (None in other groups); `window`: where the leader reports it;
+    `front_until`: the last offset at which the first unfinished record can be, unless that is known to be `committed`.
+    """
 
     topic: str
     partition: int
@@ -77,6 +82,12 @@ class PartitionLag(NamedTuple):
     oldest_offset: int | None = None
     sharers: tuple[Member, ...] | None = None
     window: ReportedWindow | None = None
+    front_until: int | None = None
+
+    @property
+    def aged_offset(self) -> int:
+        """The offset from which the first record gives the time lag."""
+        return max(self.committed or 0, self.start or 0, self.front_until or 0)
 
     @property
     def is_shared(self) -> bool:
@@ -183,11 +194,11 @@ def lag_of_groups(
     wanted = _wanted(positions, readers)
     learnt.topics(wanted)
     statuses = read_statuses(cluster, groups, deadline)
-    windows = share_windows(cluster, (groups[name] for name in positions), deadline)
+    reports = share_reports(cluster, (name for name in positions if groups[name].kind == SHARE), deadline)
     ends = edges(cluster, wanted, deadline)
     failures.update(ends.failures)
     lags = [
-        share_lag(groups[name], positions.pop(name), windows.get(name, {}), ends)
+        share_lag(groups[name], positions.pop(name), reports.get(name, NO_REPORT), ends)
         if groups[name].kind == SHARE
         else _lag(groups[name], positions.pop(name), readers[name], ends, cluster, statuses.get(name, ()))
         for name in sorted(positions)
@@ -394,7 +405,7 @@ def _row(topic: str, entry: Any, edge: _Edge, member: Mapping[int, Member]) -> P
     )
 
 
-def share_lag(group: Group, topics: Entries, windows: Mapping[TopicPartition, ReportedWindow], ends: Edges) -> GroupLag:
+def share_lag(group: Group, topics: Entries, report: ShareReport, ends: Edges) -> GroupLag:
     """Return the lag of a share group in the partitions of `topics`. A partition is assigned only after it has state,
     so the coordinator lists all that are read."""
     sharers: dict[TopicPartition, list[Member]] = {}
@@ -407,24 +418,32 @@ def share_lag(group: Group, topics: Entries, windows: Mapping[TopicPartition, Re
         edge = _Edge(ends, topic)
         for entry in entries:
             at = topic, entry.partition_index
-            rows.append(_share_row(topic, entry, edge, tuple(sharers.get(at, ())), windows.get(at)))
+            rows.append(_share_row(topic, entry, edge, tuple(sharers.get(at, ())), report))
     return GroupLag(group, tuple(sorted(rows, key=lambda row: (row.topic, row.partition))))
 
 
-def _share_row(
-    topic: str, entry: Any, edge: _Edge, sharers: tuple[Member, ...], window: ReportedWindow | None
-) -> PartitionLag:
+def _share_row(topic: str, entry: Any, edge: _Edge, sharers: tuple[Member, ...], report: ShareReport) -> PartitionLag:
     """The leader's window goes before the stored state, which changes only with an acknowledgement. But only the
     stored state shows that unfinished records were deleted."""
-    start, end, log_end = edge.of(entry.partition_index)
+    number = entry.partition_index
+    start, end, log_end = edge.of(number)
     begins = entry.start_offset if entry.start_offset >= 0 else None
     lag = entry.lag if entry.lag >= 0 else None
     member = sharers[-1] if sharers else None
-    row = PartitionLag(topic, entry.partition_index, begins, entry.leader_epoch, "", start, end, log_end, member, lag)
-    if window is None or log_end is None or row.lost:
-        return row._replace(sharers=sharers)
-    lag = window.unfinished + max(0, log_end - window.end)
-    return row._replace(committed=window.start, reported=lag, sharers=sharers, window=window)
+    row = PartitionLag(topic, number, begins, entry.leader_epoch, "", start, end, log_end, member, lag, sharers=sharers)
+    window = report.windows.get((topic, number)) if sharers else None
+    if log_end is None:
+        return row
+    if window is not None and not row.lost:
+        lag = window.unfinished + max(0, log_end - window.end)
+        return row._replace(committed=window.start, reported=lag, window=window)
+    if begins is None:
+        return row
+    latest = max(begins, log_end - (1 if lag is None else lag))
+    if (front := report.fronts.get((topic, number))) is not None and front.start >= begins:
+        begins = min(front.offset, latest)
+        latest = begins if front.is_exact else latest
+    return row._replace(committed=begins, front_until=latest if lag != 0 and latest > begins else None)
 
 
 def _number(entry: PartitionLag) -> int:
@@ -490,10 +509,10 @@ def _without_markers(
 ) -> list[GroupLag]:
     """The same without the lag that consists of transaction markers and aborted records."""
     ends = {
-        (entry.topic, entry.partition, max(entry.committed, entry.start or 0)): entry.end
+        (entry.topic, entry.partition, entry.aged_offset): entry.end
         for group in lags
         for entry in group.partitions
-        if entry.committed is not None and entry.end is not None and entry.end > entry.committed
+        if entry.committed is not None and entry.end is not None and entry.end > entry.committed and not entry.is_shared
     }
     found = dict.fromkeys(markers.without_records(cluster, ends, deadline), OldestUnread(None, None, True))
     if not found:
@@ -527,7 +546,7 @@ def _unread_ends(lags: Iterable[GroupLag], at_most: int | None) -> dict[Position
     for group in lags:
         for entry in group.partitions:
             if entry.lag and entry.committed is not None and entry.end is not None:
-                begin = max(entry.committed, entry.start or 0)
+                begin = entry.aged_offset
                 if begin < entry.end:
                     ends[entry.topic, entry.partition, begin] = entry.end
         if at_most is not None and len(ends) > at_most:
@@ -552,7 +571,8 @@ def _first_of_each(
 def _looked_into(entry: PartitionLag, found: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
     if not entry.lag or entry.committed is None:
         return entry
-    oldest = found.get((entry.topic, entry.partition, max(entry.committed, entry.start or 0)))
+    oldest = found.get((entry.topic, entry.partition, entry.aged_offset))
     if oldest is None:
         return entry
-    return entry._replace(oldest_ms=oldest.timestamp_ms, oldest_offset=oldest.offset, read_all=oldest.read_all)
+    read_all = oldest.read_all and entry.front_until is None
+    return entry._replace(oldest_ms=oldest.timestamp_ms, oldest_offset=oldest.offset, read_all=read_all)

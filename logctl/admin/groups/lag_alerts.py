@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import operator
 import re
 from collections.abc import Callable, Iterable, Mapping
@@ -55,6 +56,8 @@ class Alerts(NamedTuple):
         lag, time_lag_ms = group["total_lag"], group["time_lag_ms"]
         if group["blocked_ms"] is not None:
             lag, time_lag_ms = (lag or 0) + group["blocked_records"], max(time_lag_ms or 0, group["blocked_ms"])
+        if group.get("time_lag_is_minimum") and not _within(self.time_lag, math.inf):
+            return False  # a minimum cannot show that the time lag is below a limit
         return _within(self.lag, lag) and _within(self.time_lag, time_lag_ms)
 
     def fails(self, groups: Iterable[Mapping[str, Any]]) -> bool:

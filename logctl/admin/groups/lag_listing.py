@@ -76,6 +76,7 @@ class LaggingGroup(TypedDict):
         int | None, "the group's lag over all partitions, including records of open transactions"
     ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
+    time_lag_is_minimum: Annotated[bool, "whether a share group may have an older unfinished record than that"]
     commit_rate: float | None
     produce_rate: float | None
     catch_up_ms: Annotated[int | None, "estimated time until every partition's lag is zero; null: never, or unknown"]
@@ -183,6 +184,7 @@ SUMMARY: Final = (
     count("BLOCKED", "blocked_records", wide=True),
     duration("BLOCKED-FOR", "blocked_ms", wide=True),
     *FIGURE_COLUMNS,
+    Column("TIME-LAG-BOUND", lambda group: "minimum" if group.get("time_lag_is_minimum") else None, wide=True),
 )
 """Of --summary: a row for each group."""
 
@@ -207,6 +209,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "total_lag": found.total,
         "total_uncommitted_lag": None if found.total is None else found.total + found.held_back,
         "time_lag_ms": max(ages, default=None) if _all_ages(found.partitions) else None,
+        "time_lag_is_minimum": any(entry.front_until is not None for entry in found.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
@@ -295,6 +298,7 @@ def _rounded(rate: float | None) -> float | None:
 
 def _headline(item: Mapping[str, Any]) -> str:
     unknown_count = item["unknown_count"]
+    at_least = "at least " if item.get("time_lag_is_minimum") else ""
     parts = [
         f"group {item['name']}",
         f"state {item['state']}",
@@ -312,7 +316,7 @@ def _headline(item: Mapping[str, Any]) -> str:
             if unknown_count
             else []
         ),
-        *([f"oldest unread record {duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
+        *([f"oldest unread record {at_least}{duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
         *([f"catches up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),

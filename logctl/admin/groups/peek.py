@@ -16,6 +16,8 @@ from logctl.wire.records import Record as Record
 
 MOST: Final = 1000
 """Records around one position: more are to be read with `record consume`."""
+_CANDIDATES_SHOWN: Final = 10
+"""Of the records among which a share group's first unfinished record lies."""
 
 
 class Peeked(NamedTuple):
@@ -86,7 +88,9 @@ def _meant(entry: PartitionLag, scope: tuple[tuple[str, tuple[int, ...] | None],
 def _unread(entry: PartitionLag, count: int) -> Span:
     assert entry.committed is not None
     assert entry.end is not None
-    return Span(max(entry.committed, entry.start or 0), entry.end, count)
+    begin = max(entry.committed, entry.start or 0)
+    candidates = entry.aged_offset - begin if count else 0
+    return Span(begin, entry.end, max(count, min(count + candidates, _CANDIDATES_SHOWN)))
 
 
 def _before(entry: PartitionLag, count: int) -> Span:

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from logctl.admin.groups.peek import Peeked, Record
 
 _CELL = 60
+_Place = Literal["read", "next", "later", "unknown"]
 
 
 class PeekedHeader(TypedDict):
@@ -24,7 +25,10 @@ class PeekedHeader(TypedDict):
 
 class PeekedRecord(TypedDict):
     offset: int
-    place: Annotated[Literal["read", "next", "later"], "whether the record is before, at or after the committed offset"]
+    place: Annotated[
+        _Place,
+        "whether the record is before, at or after the committed offset; 'unknown': a share group may have finished it",
+    ]
     timestamp_ms: Annotated[int | None, "the record's timestamp, in ms since 1970"]
     key: Annotated[str | None, "the record key, decoded as UTF-8, with invalid bytes as \\xNN"]
     value: Annotated[str | None, "the record value, decoded as UTF-8, with invalid bytes as \\xNN"]
@@ -83,12 +87,22 @@ def peeked_item(peeked: Peeked) -> PeekedPartition:
         "front": front_record(entry) if entry.is_shared else None,
         "records": [
             *(_record(record, "read") for record in peeked.before),
-            *(_record(record, "later" if number else "next") for number, record in enumerate(peeked.unread)),
+            *(_record(record, _place(peeked, number)) for number, record in enumerate(peeked.unread)),
         ],
     }
 
 
-def _record(record: Record, place: Literal["read", "next", "later"]) -> PeekedRecord:
+def _place(peeked: Peeked, number: int) -> _Place:
+    """Return the place of the record with this number among those from the group's position on."""
+    entry = peeked.entry
+    if entry.is_shared and not entry.lag:
+        return "read"
+    if entry.front_until is not None:
+        return "unknown" if peeked.unread[number].offset <= entry.front_until else "later"
+    return "later" if number else "next"
+
+
+def _record(record: Record, place: _Place) -> PeekedRecord:
     return {
         "offset": record.offset,
         "place": place,
@@ -119,4 +133,6 @@ def _headline(item: Mapping[str, Any]) -> str:
     if (front := item["front"]) and front["state"]:
         holder = f" by {front['client_id'] or front['member']}" if front["member"] else ""
         line += f"; the next record is {front['state']}{holder}, delivery count {front['delivery_count']}"
+    elif front and front["offset_until"] is not None:
+        line += f"; the first unfinished record is at an offset from {front['offset']} to {front['offset_until']}"
     return neutral(line) + "\n"

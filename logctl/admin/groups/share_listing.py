@@ -14,6 +14,10 @@ if TYPE_CHECKING:
 
 class FrontRecord(TypedDict):
     offset: int
+    offset_until: Annotated[
+        int | None,
+        "null: `offset` is exact. Otherwise the record lies from there to this offset, and the time lag is a minimum",
+    ]
     state: Annotated[
         Literal["available", "acquired", "archiving"] | None,
         "the record's state; 'archiving': on its way to the dead-letter topic; null: not reported",
@@ -35,11 +39,7 @@ class ShareFigures(TypedDict):
 class SharePartitionFigures(ShareFigures):
     window: Annotated[int | None, "number of offsets from the start offset to the end of the last delivered batch"]
     window_limit: Annotated[int | None, "the size of the window from which no further batch is delivered"]
-    front: Annotated[
-        FrontRecord | None,
-        "the record at the start offset, which holds the window; null without lag. Apache Kafka stores the start "
-        "offset one acknowledgement late",
-    ]
+    front: Annotated[FrontRecord | None, "the first unfinished record, which holds the window; null without lag"]
     members: Annotated[int, "number of members that the partition is assigned to"]
 
 
@@ -60,6 +60,7 @@ def front_record(entry: PartitionLag) -> FrontRecord | None:
     window = entry.window
     return {
         "offset": entry.committed,
+        "offset_until": entry.front_until,
         "state": window and (window.front_state or "available"),
         "delivery_count": window and window.front_delivery_count,
         "member": window and window.front_member_id,
@@ -103,6 +104,11 @@ def _window_text(row: Mapping[str, Any]) -> str | None:
     return None if size is None else f"{size:,}/{figure_of(row, 'window_limit'):,}"
 
 
+def _front_until_text(row: Mapping[str, Any]) -> str | None:
+    offset = (figure_of(row, "front") or {}).get("offset_until")
+    return None if offset is None else str(offset)
+
+
 def _front_text(row: Mapping[str, Any]) -> str | None:
     front = figure_of(row, "front")
     if not front or not front["delivery_count"]:
@@ -125,4 +131,5 @@ DETAIL_COLUMNS: Final = (
     _figure("SHARED-BY", "members"),
     Column("FRONT-STATE", lambda row: (figure_of(row, "front") or {}).get("state"), wide=True),
     Column("FRONT-MEMBER", lambda row: (figure_of(row, "front") or {}).get("member"), wide=True),
+    Column("FRONT-UNTIL", _front_until_text, True, True),
 )

@@ -34,7 +34,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 from logctl.client.admin.share_windows import ReportedWindow
 
-_HELD_S: Final = 5.0
+_HELD_S: Final = 2.0
 """How long several records may hold a full window: the batch at the front of a busy queue is often the last to end."""
 _FRESH_S: Final = 10.0
 """The records that were produced in this time are no backlog."""
@@ -185,6 +185,8 @@ def _is_held(window: ReportedWindow, is_lasting: bool) -> bool:
 def _front_text(entry: PartitionLag) -> str:
     """Return 'offset 7 (delivery 2, acquired by worker on 10.0.0.1)', as far as that is known."""
     window = entry.window
+    if entry.front_until is not None:
+        return f"an offset from {entry.committed} to {entry.front_until}"
     if window is None or window.front_state is None or not window.front_delivery_count:
         return f"offset {entry.committed}"
     state = {"acquired": "acquired", "available": "released", "archiving": "on its way to the dead-letter topic"}

@@ -7,15 +7,18 @@ the consequences of other steps that build on earlier steps are marked as a fore
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, unknown
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.consequences.assessment import consequences_of
+from logctl.admin.consequences.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.playbooks.projection import Projection, joined
+from logctl.common.errors import LogctlError
 
 _STEPS_ASSESSED: Final = 30
 
@@ -27,15 +30,15 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
     earlier, new_topics, known = Projection(), dict[Resource, State](), list[Consequence]()
     steps: list[PlannedStep] = []
     is_limit_named = False
+    earlier_changes: list[Change] = []
     for step in planned.steps:
         if (plan := step.plan) is None or not plan.steps:
             steps.append(step)
             continue
         changes = tuple(_on_new_topic(change, new_topics) for change in plan.changes)
         if id(step) in chosen:
-            consequences = [
-                entry for entry in consequences_of(plan._replace(changes=changes), session) if entry not in known
-            ]
+            assessed = _assessed(plan._replace(changes=changes), earlier_changes, session)
+            consequences = [entry for entry in assessed if entry not in known]
             known += consequences
             if consequences and _builds_on(earlier, plan, new_topics):
                 consequences.append(unknown("the figures are those of the cluster now, before the earlier steps"))
@@ -45,8 +48,19 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
             message = f"only the {_STEPS_ASSESSED} riskiest of {len(changing):,} steps were assessed"
             plan = plan._replace(consequences=(unknown(message),))
         earlier.add(plan)
+        earlier_changes += changes
         steps.append(step._replace(plan=plan))
     return planned._replace(steps=tuple(steps))
+
+
+def _assessed(plan: Plan, earlier_changes: list[Change], session: Session) -> tuple[Consequence, ...]:
+    """Return a step's consequences. Dead letters need several settings, which earlier steps may have made."""
+    consequences = consequences_of(plan, session)
+    others = [entry for entry in consequences if entry.kind != DEAD_LETTERS_DROPPED]
+    if earlier_changes and len(others) < len(consequences):
+        with suppress(LogctlError):
+            return (*of_dead_letters(plan._replace(changes=(*earlier_changes, *plan.changes)), session), *others)
+    return consequences
 
 
 def _on_new_topic(change: Change, new_topics: dict[Resource, State]) -> Change:

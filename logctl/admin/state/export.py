@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access import acls, quotas, users
@@ -15,13 +15,14 @@ from logctl.admin.plugins import StateSection, load
 from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.service_topics import service_topics
-from logctl.client.admin.configs import OF_A_MOVE
+from logctl.admin.wording import listed
+from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.common.patterns import is_pattern
 
 
@@ -54,8 +55,27 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
         found |= _of_service(session, section, scope, Exported({}, left_out, failures), as_far_as_offered)
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
+    if as_far_as_offered:
+        left_out += _settings_left_out(session)
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}
     return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures)
+
+
+def _settings_left_out(session: Session) -> Iterator[str]:
+    """Yield a sentence for the groups, and one for the client metrics subscriptions, that have settings."""
+    for kind, noun in (("group", "groups"), ("client-metrics", "client metrics subscriptions")):
+        sentence = f"the settings of {noun} are not exported, because a state file cannot hold them"
+        try:
+            entities = existing(session.cluster, kind, session.deadline)
+        except NotOffered:
+            continue
+        except AccessDenied:
+            yield f"{sentence}; this user may not list whether there are any"
+            continue
+        described = describe_each(session.cluster, entities, session.deadline)
+        names = [entity.name for entity, configs in described.answers.items() if any(one.is_set for one in configs)]
+        if names := sorted([*names, *(entity.name for entity in described.missing)]):
+            yield f"{sentence}: {listed(names, 10)}; show them with `logctl config list --{kind} NAME`"
 
 
 def _of_service(

@@ -1,11 +1,11 @@
-"""The windows of share groups, as the leaders of their partitions report them (DescribeShareWindows)."""
+"""The windows of share groups, and their first unfinished records, as nodes report them (DescribeShareWindows)."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from types import MappingProxyType
 from typing import Any, Final, Literal, NamedTuple
 
-from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -45,27 +45,52 @@ class ReportedWindow(NamedTuple):
         return self.end - self.start >= self.limit
 
 
-WindowsByGroup = dict[str, dict[TopicPartition, ReportedWindow]]
+class StoredFront(NamedTuple):
+    """`offset`: the first record from the stored start offset `start` on that is not stored as finished. Unless
+    `is_exact`, that record may be finished all the same."""
+
+    start: int
+    offset: int
+    is_exact: bool
 
 
-def share_windows(cluster: Cluster, groups: Iterable[Group], deadline: Deadline) -> WindowsByGroup:
-    """Return the windows of the share groups among these that have members, with one request to each broker.
+class ShareReport(NamedTuple):
+    """What the nodes report of one group. A window is missing if no member has the partition in a share session."""
 
-    A partition is missing if no member has it in a share session, or if the leader lacks the API, refuses or
-    is silent. None of this is a failure: the lag is known without the window.
+    windows: Mapping[TopicPartition, ReportedWindow] = MappingProxyType({})
+    fronts: Mapping[TopicPartition, StoredFront] = MappingProxyType({})
+
+
+NO_REPORT: Final = ShareReport()
+
+
+def share_reports(cluster: Cluster, groups: Iterable[str], deadline: Deadline) -> dict[str, ShareReport]:
+    """Return the reports on these share groups, with one request to each broker.
+
+    A partition is missing if its broker lacks the API, refuses or is silent. None of this is a failure: the lag is
+    known without the report.
     """
-    names = [group.name for group in groups if group.kind == SHARE and group.members]
+    names = list(groups)
     if not names:
         return {}
     from logctl.wire.messages.describe_share_windows import DescribeShareWindowsRequest
 
     requests = dict.fromkeys(cluster.brokers, DescribeShareWindowsRequest(names))
-    windows: WindowsByGroup = {}
+    windows: dict[str, dict[TopicPartition, ReportedWindow]] = {}
+    fronts: dict[str, dict[TopicPartition, StoredFront]] = {}
     for response in cluster.scatter(requests, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))).answers.values():
         for group in response.groups:
-            of_group = windows.setdefault(group.group_id, {})
-            of_group.update(((entry.topic, entry.partition_index), _window(entry)) for entry in group.partitions)
-    return windows
+            windows.setdefault(group.group_id, {}).update(
+                ((entry.topic, entry.partition_index), _window(entry)) for entry in group.partitions
+            )
+            fronts.setdefault(group.group_id, {}).update(
+                ((entry.topic, entry.partition_index), _front(entry)) for entry in group.fronts
+            )
+    return {name: ShareReport(windows[name], fronts[name]) for name in windows}
+
+
+def _front(entry: Any) -> StoredFront:
+    return StoredFront(entry.start_offset, entry.front_offset, entry.is_exact)
 
 
 def _window(entry: Any) -> ReportedWindow:

@@ -60,7 +60,8 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
     figures = {
         **figure_texts(item),
         "in repartition topics": item.get("repartition_lag") and f"{item['repartition_lag']:,}",
-        "oldest unread": item["time_lag_ms"] and duration_text(item["time_lag_ms"]),
+        "oldest unread": item["time_lag_ms"]
+        and ("at least " if item.get("time_lag_is_minimum") else "") + duration_text(item["time_lag_ms"]),
         "reads": item["commit_rate"] is not None and rate_count_text(item["commit_rate"]),
         "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
         "catches up": catch_up not in (None, "-") and str(catch_up),

@@ -5,7 +5,7 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
 
 
 class DescribeShareWindowsRequest(Message, api_key=20009, versions="0", flexible="0+"):
@@ -31,13 +31,22 @@ class PartitionWindow(Struct):
     front_member_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # member that holds that record
 
 
+class PartitionFront(Struct):
+    topic: str = field(STRING, "0+")  # topic
+    partition_index: int = field(INT32, "0+")  # partition number
+    start_offset: int = field(INT64, "0+")  # the stored start offset
+    front_offset: int = field(INT64, "0+")  # first record from there on that is not stored as finished
+    is_exact: bool = field(BOOL, "0+")  # false if the state also counts finished records that it does not name
+
+
 class GroupWindows(Struct):
     group_id: str = field(STRING, "0+")  # group
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
     partitions: list[PartitionWindow] = field(array(PartitionWindow), "0+")  # those that this leader has loaded
+    fronts: list[PartitionFront] = field(array(PartitionFront), "0+")  # those whose share coordinator this node is
 
 
 class DescribeShareWindowsResponse(Message, api_key=20009, versions="0", flexible="0+"):
     throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed this client
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
-    groups: list[GroupWindows] = field(array(GroupWindows), "0+")  # the groups with a window here, or with an error
+    groups: list[GroupWindows] = field(array(GroupWindows), "0+")  # the groups with a window or state here, or an error

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import json
+import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
+from confluent_kafka import Producer
 from support.clients.live_groups import streams_member
 from support.clients.scrape import Scrape
 from support.clients.share_worker import RELEASE, share_worker
@@ -85,6 +89,69 @@ def test_a_queue_without_members_loses_records_and_is_reset(
     logctl("group", "reset", name, "--all-topics", "--to-latest", "-y")
     assert [lag(logctl, name)[field] for field in ("diagnosis", "total_lag")] == ["ok", 0]
     logctl("group", "delete", name, "-y")
+
+
+@only(OURS, OURS3, APACHE)
+def test_finished_jobs_are_neither_time_lag_nor_next(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("jobs")
+    logctl("topic", "create", name, "--partitions", "1")
+    logctl("config", "set", "--group", name, "share.auto.offset.reset=earliest", "-y")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for _ in range(5):
+        producer.produce(name, b"done", timestamp=int(time.time() * 1000) - 7_200_000)
+    assert producer.flush(30) == 0
+    with share_worker(cluster.bootstrap, name, name) as worker:
+        worker.acquire(5)
+        worker.acknowledge(0, 4)
+    logctl("record", "produce", name, stdin=b"fresh\n")
+    group, exported = lag(logctl, name), metrics(logctl, name)
+    logctl("group", "lag", name, "--time-lag", ">1h", "--fail-on", "stopped")
+    [peeked] = logctl("group", "peek", name, "--before", "0", "-o", "json").json["partitions"]
+    hints = str(causes(cluster, name))
+    logctl("group", "delete", name, "-y")
+    assert max(group["time_lag_ms"] / 1000, exported.value("logctl_consumergroup_lag_seconds")) < 3600
+    assert "2 h" not in hints
+    places = {record["offset"]: record["place"] for record in peeked["records"]}
+    assert group["time_lag_is_minimum"] == (cluster.name == APACHE)
+    assert places == (dict.fromkeys(range(6), "unknown") if cluster.name == APACHE else {5: "next"})
+
+
+@ONE_NODE
+def test_changes_that_break_dead_letters_warn(
+    cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, tmp_path: Path
+) -> None:
+    name = fresh("workers")
+    topic, enable, setting = f"dlq.{name}", "errors.deadletterqueue.group.enable", "errors.deadletterqueue.topic.name"
+
+    def faults(*words: str) -> list[str]:
+        entries = logctl(*words, "--dry-run", "-o", "json").json.get("consequences", [])
+        dropped = [entry["fields"] for entry in entries if entry["kind"] == "dead-letters-dropped"]
+        return [fields["fault"] for fields in dropped if name in fields["groups"]]
+
+    naming = "config", "set", "--group", name, f"{setting}={topic}"
+    assert faults(*naming) == ["missing"]
+    assert faults(*naming[:-1], f"{setting}=other") == ["wrong-prefix"]
+    steps = [
+        {"name": "create", "change": "topic create", "with": {"topics": [topic], "config": {enable: "true"}}},
+        {"name": "name", "change": "config set", "with": {"group": [name], "settings": {setting: topic}}},
+    ]
+    for chosen, warns in ((steps, False), (steps[1:], True)):
+        (playbook := tmp_path / "letters.yaml").write_text(
+            json.dumps({"name": "letters", "description": "Set up.", "steps": chosen})
+        )
+        assert ("will archive" in logctl("playbook", "run", str(playbook), "--dry-run").err) == warns
+    logctl("topic", "create", topic)
+    assert faults(*naming) == ["not-enabled"]
+    logctl("config", "set", "--topic", topic, f"{enable}=true", "-y")
+    assert faults(*naming) == []
+    logctl(*naming, "-y")
+    assert faults("topic", "delete", topic) == ["missing"]
+    assert faults("config", "unset", "--topic", topic, enable) == ["not-enabled"]
+    assert faults("config", "set", "--topic", topic, "retention.ms=999999999") == []
+    assert faults("cluster", "feature-downgrade", "share.version=1") == ["feature-off"]
+    assert "settings of groups are not exported" in logctl("state", "export").err
+    logctl("config", "unset", "--group", name, setting, "-y")
+    assert faults("topic", "delete", topic) == []
 
 
 @ONE_NODE

@@ -55,7 +55,7 @@ DERIVED = {
 OF_PARTITIONS = {
     ".time_lag_ms", ".commit_rate", ".produce_rate", ".catch_up_ms", ".reason", ".partition_count", ".unknown_count",
     ".total_uncommitted_lag", ".lag_rate", ".blocked_records", ".blocked_ms", ".remedy", ".partitions.remedy",
-    ".share", ".repartition_lag",
+    ".share", ".repartition_lag", ".time_lag_is_minimum",
 }  # fmt: skip
 """Of a group with listed partitions: each row has its own, and --summary shows the group's."""
 OF_TIERED_PARTITIONS = {

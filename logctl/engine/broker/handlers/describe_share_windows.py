@@ -1,22 +1,27 @@
-"""DescribeShareWindows (20009), version 0: the windows of share groups in the partitions that this node leads.
+"""DescribeShareWindows (20009), version 0: the windows of share groups, and their first unfinished records.
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each share partition that a
 member has in its share session: the records in flight, available again and finished, the limit of the window, and the
 record at its front. Other share partitions are left out, because their state may have been reset since the last fetch.
-Topics that the sender may not describe are left out, too. The request loads no state and changes nothing.
+Of each share partition whose share coordinator this node is: the first unfinished record in the stored state, whose
+start offset is one acknowledgement late. Topics that the sender may not describe are left out. The request
+loads no state and changes nothing.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.request import Request
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire import errors
+from logctl.wire.errors import WireError
 from logctl.wire.messages.describe_share_windows import (
     DescribeShareWindowsRequest,
     DescribeShareWindowsResponse,
     GroupWindows,
+    PartitionFront,
     PartitionWindow,
 )
 
@@ -32,18 +37,36 @@ VERSIONS = (0, 0)
 def handle(broker: Broker, request: Request[DescribeShareWindowsRequest], now_ms: int) -> DescribeShareWindowsResponse:
     leader, groups = broker.share_leader, []
     windows = leader.windows_in_use() if leader else {}
+    fronts = _stored_fronts(broker, request)
     for group_id in dict.fromkeys(request.body.group_ids):
         if not broker.may(request, AclOperation.DESCRIBE, AclResource.GROUP, group_id):
             groups.append(GroupWindows(group_id, errors.GROUP_AUTHORIZATION_FAILED))
-        elif leader and group_id in windows:
+            continue
+        partitions = []
+        if leader and group_id in windows:
             limit = leader.rules_of(group_id).max_locks
             partitions = [
                 _described(partition, window, limit)
                 for partition, window in windows[group_id]
                 if broker.shows(request, AclResource.TOPIC, partition.replica.topic)
             ]
-            groups.append(GroupWindows(group_id, errors.NONE, partitions))
+        if partitions or group_id in fronts:
+            groups.append(GroupWindows(group_id, errors.NONE, partitions, fronts.get(group_id, [])))
     return DescribeShareWindowsResponse(groups=groups)
+
+
+def _stored_fronts(broker: Broker, request: Request[DescribeShareWindowsRequest]) -> dict[str, list[PartitionFront]]:
+    """Return the fronts by group; none while the share coordinator is loading."""
+    wanted = set(request.body.group_ids)
+    fronts: dict[str, list[PartitionFront]] = {}
+    with suppress(WireError):
+        for coordinator in broker.share_coordinator.coordinators() if broker.share_coordinator else ():
+            for key, state in coordinator.shard.states.items():
+                topic = broker.image.topic_names.get(key.topic_id) if key.group_id in wanted else None
+                if topic and state.start_offset >= 0 and broker.shows(request, AclResource.TOPIC, topic):
+                    front = PartitionFront(topic, key.partition, state.start_offset, *state.front())
+                    fronts.setdefault(key.group_id, []).append(front)
+    return fronts
 
 
 def _described(partition: SharePartition, window: WindowSnapshot, limit: int) -> PartitionWindow:

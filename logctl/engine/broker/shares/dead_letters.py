@@ -169,6 +169,12 @@ class DeadLetterWriter(Watcher):
             self._continue_soon(queue)
         queue.jobs.append(_Job(range(first_offset, last_offset + 1), delivery_count, cause, done))
 
+    def count_disabled(self, key: SharePartitionKey, topic: str, first_offset: int, count: int) -> None:
+        """Log and count records of a group with a dead-letter topic that share.version denies their letters."""
+        if not self.is_enabled(key.group_id):
+            reason = f"dead letters need the feature share.version at level {_FEATURE_LEVEL}"
+            self._count_dropped(key, topic, first_offset, count, reason, self._broker.clock())
+
     def _topic_name(self, group_id: str) -> str:
         return self._broker.groups.share_settings(group_id).dead_letter_topic
 
@@ -274,17 +280,21 @@ class DeadLetterWriter(Watcher):
             self._drop(queue, count, error.message, now_ms)
 
     def _drop(self, queue: _Queue, count: int, reason: str, now_ms: int) -> None:
-        group_id, totals = queue.key.group_id, self.totals[queue.key.group_id]
+        self._count_dropped(queue.key, queue.builder.topic, queue.jobs[0].offsets.start, count, reason, now_ms)
+        self._advance(queue, count, now_ms)
+
+    def _count_dropped(
+        self, key: SharePartitionKey, topic: str, first_offset: int, count: int, reason: str, now_ms: int
+    ) -> None:
+        totals = self.totals[key.group_id]
         totals.dropped += count
         if totals.logged_ms is None or now_ms - totals.logged_ms >= _LOG_INTERVAL_MS:
             totals.logged_ms = now_ms
             self._broker.log_event(
                 "shares",
-                f"Share group {group_id!r} archives {count} record(s) of {queue.builder.topic}-{queue.key.partition}, "
-                f"the first at offset {queue.jobs[0].offsets.start}, without dead letters ({totals.dropped} on this "
-                f"node so far): {reason}",
+                f"Share group {key.group_id!r} archives {count} record(s) of {topic}-{key.partition}, the first at "
+                f"offset {first_offset}, without dead letters ({totals.dropped} on this node so far): {reason}",
             )
-        self._advance(queue, count, now_ms)
 
     def _advance(self, queue: _Queue, count: int, now_ms: int) -> None:
         """Take the first `count` letters from the queue, and report the jobs that have none left."""

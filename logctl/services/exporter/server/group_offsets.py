@@ -11,15 +11,14 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
-from logctl.admin.groups.lag import Entries, GroupLag, describe_listed, positions_of, share_lag
+from logctl.admin.groups.lag import Entries, GroupLag, PartitionLag, describe_listed, positions_of, share_lag
 from logctl.admin.groups.markers import Position
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
 from logctl.client.admin.group_kinds import SHARE, Group, topics_read
 from logctl.client.admin.partition_offsets import Edges
-from logctl.client.admin.share_windows import ReportedWindow, share_windows
+from logctl.client.admin.share_windows import NO_REPORT, ShareReport, share_reports
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.services.exporter.model.scope import NameFilter
@@ -31,7 +30,7 @@ class GroupCommits(NamedTuple):
     groups: Mapping[str, Group]
     offsets: Mapping[str, Entries]
     failures: Mapping[str, LogctlError]
-    windows: Mapping[str, Mapping[TopicPartition, ReportedWindow]] = MappingProxyType({})
+    reports: Mapping[str, ShareReport] = MappingProxyType({})
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
     statuses: Mapping[str, Sequence[TopologyStatus]] = MappingProxyType({})
 
@@ -82,8 +81,8 @@ def read_commits(cluster: Cluster, names: NameFilter, deadline: Deadline) -> Gro
     groups = described.groups
     offsets = positions_of(coordinators, groups, failures, deadline)
     shares = [name for name in offsets if groups[name].kind == SHARE]
-    windows, statuses = share_windows(cluster, groups.values(), deadline), read_statuses(cluster, groups, deadline)
-    return GroupCommits(groups, offsets, failures, windows, dead_letter_topics(cluster, shares, deadline), statuses)
+    reports, statuses = share_reports(cluster, shares, deadline), read_statuses(cluster, groups, deadline)
+    return GroupCommits(groups, offsets, failures, reports, dead_letter_topics(cluster, shares, deadline), statuses)
 
 
 def lags_of(
@@ -100,28 +99,48 @@ def lags_of(
         is_share = group.kind == SHARE
         subscribed = topics_read(group) if subscribed_only and group.members else None
         chosen = sorted(topic for topic in offsets if topic in topics and (subscribed is None or topic in subscribed))
+        rows: dict[str, dict[int, PartitionLag]] = {}
         if is_share:
-            windows = commits.windows.get(name, {})
-            shares.append(share_lag(group, {topic: offsets[topic] for topic in chosen}, windows, ends))
+            report = commits.reports.get(name, NO_REPORT)
+            shares.append(share_lag(group, {topic: offsets[topic] for topic in chosen}, report, ends))
+            for row in shares[-1].partitions:
+                rows.setdefault(row.topic, {})[row.partition] = row
         for topic in chosen:
             count = len(topics[topic].partitions)
             if topic not in edges_of:
                 edges_of[topic] = [(edge.of(topic) + [None] * count)[:count] for edge in ends[:3]]
             entries = sorted(offsets[topic], key=_NUMBER)
             del entries[bisect_left(entries, count, key=_NUMBER) :]
-            if is_share:
-                entries = [entry for entry in entries if entry.start_offset >= 0]
-            if entries:
-                of_group[topic] = _topic_lag(topic, entries, is_share, edges_of[topic], found.ends)
+            if not is_share and entries:
+                of_group[topic] = _topic_lag(topic, entries, edges_of[topic], found.ends)
+            elif started := [rows[topic][entry.partition_index] for entry in entries if entry.start_offset >= 0]:
+                of_group[topic] = _share_topic_lag(started, found.ends)
     return found
 
 
-def _topic_lag(
-    topic: str, entries: list[Any], is_share: bool, edges: list[_Column], ends: dict[Position, int]
-) -> TopicLag:
+def _share_topic_lag(rows: list[PartitionLag], ends: dict[Position, int]) -> TopicLag:
+    """Adds the positions to `ends`."""
+    positions: list[Position | None] = []
+    for row in rows:
+        position = None
+        if row.lag and row.end is not None and row.aged_offset < row.end:
+            position = row.topic, row.partition, row.aged_offset
+            ends[position] = row.end
+        positions.append(position)
+    return TopicLag(
+        tuple(row.partition for row in rows),
+        [row.committed or 0 for row in rows],
+        [row.lag for row in rows],
+        [row.held_back for row in rows],
+        positions,
+        all(row.reported is not None for row in rows),
+    )
+
+
+def _topic_lag(topic: str, entries: list[Any], edges: list[_Column], ends: dict[Position, int]) -> TopicLag:
     """Adds the positions to `ends`."""
     numbers = tuple(map(_NUMBER, entries))
-    offsets = list(map(attrgetter("start_offset" if is_share else "committed_offset"), entries))
+    offsets = list(map(attrgetter("committed_offset"), entries))
     firsts, stables, log_ends = edges if len(numbers) == len(edges[0]) else ([e[n] for n in numbers] for e in edges)
     lags: _Column = []
     positions: list[Position | None] = []
@@ -138,12 +157,9 @@ def _topic_lag(
                 ends[position] = stable
         positions.append(position)
     held_back: _Column = [0] * len(numbers)
-    is_reported = is_share and all(entry.lag >= 0 for entry in entries)
-    if is_share:
-        lags = [entry.lag if entry.lag >= 0 else lag for entry, lag in zip(entries, lags, strict=True)]
-    if stables != log_ends and not is_reported:
+    if stables != log_ends:
         held_back = [
             None if stable is None or log_end is None else max(0, log_end - max(stable, offset))
             for offset, stable, log_end in zip(offsets, stables, log_ends, strict=True)
         ]
-    return TopicLag(numbers, offsets, lags, held_back, positions, is_reported)
+    return TopicLag(numbers, offsets, lags, held_back, positions, False)

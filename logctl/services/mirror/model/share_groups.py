@@ -1,8 +1,8 @@
 """The start offsets of share groups, which take the place of committed offsets.
 
-Apache Kafka stores a start offset with the acknowledgements that follow it, so the stored offset of a group that has
+Both engines store a start offset with the acknowledgements that follow it, so the stored offset of a group that has
 finished every record still lies before the last records. The lag, which leaves out finished records, reveals that case.
-Which records are finished cannot be read, so otherwise the group continues at the stored offset.
+Otherwise the group continues at the first unfinished record, which only logctl reports, or else at the stored offset.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from logctl.client.admin.offsets import (
     fetch_start_offsets,
 )
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.share_windows import NO_REPORT, StoredFront, share_reports
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
@@ -46,13 +47,16 @@ class SharePosition(NamedTuple):
         return self.offset - self.start + (self.finished or 0)
 
 
-def share_position(stored: StartOffset, end: int | None) -> SharePosition:
+def share_position(stored: StartOffset, end: int | None, front: StoredFront | None = None) -> SharePosition:
     """`end`: of the partition, read before `stored`, so that a record that arrives in between is not skipped."""
     if stored.offset < 0 or stored.lag is None or end is None:
         return SharePosition(stored.offset, stored.offset, None)
     if stored.lag == 0:
         return SharePosition(stored.offset, max(stored.offset, end), 0)
-    return SharePosition(stored.offset, stored.offset, max(0, end - stored.offset - stored.lag))
+    latest, offset = max(stored.offset, end - stored.lag), stored.offset
+    if front is not None and front.start == stored.offset:
+        offset = min(front.offset, latest)
+    return SharePosition(stored.offset, offset, latest - offset)
 
 
 def read_share_positions(
@@ -66,8 +70,12 @@ def read_share_positions(
         offsets = edges(coordinators.cluster, wanted, deadline).end
         ends = {(topic, number): end for topic in wanted for number, end in enumerate(offsets.of(topic))}
         starts = fetch_start_offsets(coordinators, list(starts), failures, deadline)
+    reports = share_reports(coordinators.cluster, starts, deadline)
     return {
-        group: {partition: share_position(stored, ends.get(partition)) for partition, stored in offsets.items()}
+        group: {
+            partition: share_position(stored, ends.get(partition), reports.get(group, NO_REPORT).fronts.get(partition))
+            for partition, stored in offsets.items()
+        }
         for group, offsets in starts.items()
     }
 

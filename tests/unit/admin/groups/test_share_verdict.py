@@ -8,10 +8,11 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.groups.lag import GroupLag, PartitionLag, share_lag
+from logctl.admin.groups.lag_alerts import alerts
 from logctl.admin.groups.lag_listing import group_item
 from logctl.admin.groups.lag_window import Window
 from logctl.client.admin.group_kinds import NOWHERE, SHARE, Group, Member
-from logctl.client.admin.share_windows import ReportedWindow
+from logctl.client.admin.share_windows import ReportedWindow, ShareReport, StoredFront
 
 WORKER = Member("m-1", None, "worker", "/h", {"jobs": (0,)}, kind=SHARE, subscribed=("jobs",))
 
@@ -27,6 +28,17 @@ def item_after(look, span_s=200, every_s=5):
     for at_s in range(0, span_s + 1, every_s):
         window.add(at_s, [last := look(at_s)])
     return group_item(window.judge(last), 0, False)
+
+
+def reported(lag, report, first=0):
+    """A group with the stored start offset 0 in a partition that ends at 300."""
+
+    def edge(offset):
+        return SimpleNamespace(of=lambda topic: [offset])
+
+    ends = SimpleNamespace(first=edge(first), stable=edge(300), end=edge(300))
+    stored = SimpleNamespace(partition_index=0, start_offset=0, lag=lag, leader_epoch=0)
+    return share_lag(queue(0, 0, 0).group, {"jobs": [stored]}, report, ends)
 
 
 def held(unfinished, count=1, limit=100):
@@ -106,13 +118,34 @@ def test_a_reset_is_no_stall_and_no_negative_rate():
 
 @pytest.mark.parametrize(("first", "expected"), [(0, (7, 194, 0)), (200, (0, 290, 190))])
 def test_the_window_is_newer_than_the_stored_state_but_must_not_hide_deleted_records(first, expected):
-    def edge(offset):
-        return SimpleNamespace(of=lambda topic: [offset])
-
-    ends = SimpleNamespace(first=edge(first), stable=edge(300), end=edge(300))
-    stored = SimpleNamespace(partition_index=0, start_offset=0, lag=290, leader_epoch=0)
-    [entry] = share_lag(queue(0, 0, 0).group, {"jobs": [stored]}, {("jobs", 0): held(1)}, ends).partitions
+    [entry] = reported(290, ShareReport({("jobs", 0): held(1)}), first).partitions
     assert (entry.committed, entry.lag, entry.lost) == expected
+
+
+@pytest.mark.parametrize(
+    ("lag", "front", "expected"),
+    [
+        (300, None, (0, None, 0)),
+        (10, None, (0, 290, 290)),
+        (10, StoredFront(0, 7, True), (7, None, 7)),
+        (10, StoredFront(0, 7, False), (7, 290, 290)),
+        (10, StoredFront(0, 295, True), (290, None, 290)),
+        (0, None, (0, None, 0)),
+    ],
+)
+def test_the_time_lag_is_taken_at_the_latest_offset_that_the_front_can_have(lag, front, expected):
+    [entry] = reported(lag, ShareReport(fronts={("jobs", 0): front} if front else {})).partitions
+    assert (entry.committed, entry.front_until, entry.aged_offset) == expected
+
+
+@pytest.mark.parametrize(("limit", "holds"), [(">1s", True), (">1h", False), ("<1h", False)])
+def test_a_minimum_time_lag_only_proves_that_a_limit_is_exceeded(limit, holds):
+    item = item_after(lambda s: reported(10, ShareReport()), span_s=0) | {"time_lag_ms": 5000}
+    assert alerts(None, limit, None).holds(item) == holds
+
+
+def test_three_seconds_show_a_window_that_several_records_hold():
+    assert item_after(lambda s: queue(7, 196, 300, held(3)), span_s=3, every_s=1)["diagnosis"] == "window-full"
 
 
 @pytest.mark.parametrize("seed", range(20))

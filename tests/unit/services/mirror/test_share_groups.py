@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.client.admin.offsets import OffsetAndMetadata, StartOffset
+from logctl.client.admin.share_windows import StoredFront
 from logctl.services.mirror.admin.group_handover import share_warnings
 from logctl.services.mirror.admin.verify_groups import missing_before_failover
 from logctl.services.mirror.model.group_records import GroupRecord
@@ -102,3 +103,10 @@ def test_a_failover_names_where_a_share_group_does_not_continue_exactly(share: S
     [warning] = share_warnings([entry(share)], COMMITTED)
     assert named in warning
     assert not list(share_warnings([entry(SharePosition(5, 10, 0))], COMMITTED))
+
+
+@pytest.mark.parametrize(("front", "expected"), [(StoredFront(5, 7, True), (7, 1)), (StoredFront(2, 7, True), (5, 3))])
+def test_a_group_continues_at_the_first_unfinished_record_of_the_same_state(
+    front: StoredFront, expected: tuple[int, int]
+) -> None:
+    assert share_position(StartOffset(5, 2), 10, front)[1:] == expected

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.shares.dead_letters import DeadLetterCause
 from logctl.engine.broker.shares.leader.log_reader import LogExcerpt, ReadLimits, read_log
-from logctl.engine.broker.shares.leader.spans import ARCHIVING, DeliveryRules, Demand, RecordSpan
+from logctl.engine.broker.shares.leader.spans import ACQUIRED, ARCHIVED, ARCHIVING, DeliveryRules, Demand, RecordSpan
 from logctl.engine.broker.shares.leader.window import Delivery, ShareWindow
 from logctl.engine.broker.shares.state.model import UNSET, SharePartitionKey, StateAnswer, StateWrite
 from logctl.engine.broker.tiering.faults import ReadPending
@@ -185,11 +185,19 @@ class SharePartition(WatchKey):
                 window.roll_back(spans)
                 self._leader.wake_at(self, window.next_deadline_ms())
             else:
+                self._count_missing_letters(spans)
                 window.commit(spans)
                 self._write_dead_letters(window, spans)
         self._broker.waiting.stir(self)
         if done is not None:
             done(_error_for_members(answer) if answer.code else None)
+
+    def _count_missing_letters(self, spans: list[RecordSpan]) -> None:
+        """Report the failed records that are about to be archived without the state "archiving"."""
+        failed = [span for span in spans if span.has_failed and (span.state, span.pending) == (ACQUIRED, ARCHIVED)]
+        if failed and self._broker.groups.share_settings(self.key.group_id).dead_letter_topic:
+            count = sum(map(len, failed))
+            self._broker.dead_letters.count_disabled(self.key, self.replica.topic, failed[0].first, count)
 
     def _write_dead_letters(self, window: ShareWindow, spans: list[RecordSpan]) -> None:
         for span in spans:

@@ -59,6 +59,8 @@ class RecordSpan:
     pending: int | None = None
     """The next state, while it is being written."""
     is_rejected: bool = False
+    has_failed: bool = False
+    """Whether the last delivery ended with a release, an expiry or a rejection."""
 
     def __len__(self) -> int:
         return self.last - self.first + 1

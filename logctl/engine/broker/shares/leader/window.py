@@ -221,6 +221,7 @@ class ShareWindow:
                     span.deadline_ms = now_ms + rules.lock_ms
                 else:
                     span.pending, span.is_rejected = _next_state(span, kind, rules), kind == REJECT
+                    span.has_failed = kind in (RELEASE, REJECT)
                     pending.append(span)
         return pending
 
@@ -350,7 +351,7 @@ def _lock(spans: list[RecordSpan], member_id: str, deadline_ms: int) -> list[Del
 
 def _release(spans: list[RecordSpan], rules: DeliveryRules) -> list[RecordSpan]:
     for span in spans:
-        span.pending, span.is_rejected = _next_state(span, RELEASE, rules), False
+        span.pending, span.is_rejected, span.has_failed = _next_state(span, RELEASE, rules), False, True
     return spans
 
 

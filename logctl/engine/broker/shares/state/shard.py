@@ -16,6 +16,7 @@ from itertools import starmap
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.coordinators.runtime import MAX_KEY_BYTES
+from logctl.engine.broker.shares.leader.spans import COMPLETE
 from logctl.engine.broker.shares.state.model import (
     UNSET,
     SharePartitionKey,
@@ -58,6 +59,16 @@ class StoredShareState:
     highest_leader_epoch: int = field(default=0, compare=False)
     """Fences earlier leaders. A reset stores the leader epoch 0, so a trimmed log may give a lower value, as in Apache
     Kafka. The raised state epoch still fences those leaders."""
+
+    def front(self) -> tuple[int, bool]:
+        """Return the first offset that is not stored as finished, and whether its record is known to be unfinished.
+        A leader archives aborted and removed records without a write, so that only the count includes them."""
+        offset, named = self.start_offset, 0
+        for first, last, state, _ in self.ranges:
+            if state in COMPLETE and last >= self.start_offset:
+                named += last - max(first, self.start_offset) + 1
+                offset = last + 1 if first <= offset else offset
+        return offset, named >= self.delivery_complete_count
 
 
 class ShareStateShard:

@@ -6,6 +6,7 @@ import pytest
 from support.fakes.share_leader_node import GROUP, ShareLeaderNode, ShareMember
 
 from logctl.engine.broker.shares.leader.spans import ACCEPT, ACQUIRED, RELEASE
+from logctl.engine.broker.shares.state.shard import StoredShareState
 from logctl.wire.messages.describe_share_windows import DescribeShareWindowsRequest
 
 
@@ -49,3 +50,23 @@ def test_a_topic_that_may_not_be_described_is_left_out(node, monkeypatch):
     ShareMember(node, "ann").fetch()
     monkeypatch.setattr(type(node.broker), "shows", lambda *arguments: False)
     assert windows(node) == []
+
+
+def fronts(node):
+    groups = node.send(DescribeShareWindowsRequest([GROUP]), 0).answer.groups
+    return [(front.start_offset, front.front_offset, front.is_exact) for group in groups for front in group.fronts]
+
+
+def test_the_stored_state_gives_the_first_unfinished_record_without_a_session(node, monkeypatch):
+    assert fronts(node) == []
+    ann = ShareMember(node, "ann")
+    ann.fetch()
+    ann.start_acknowledge((0, 3, ACCEPT), (4, 4, RELEASE), (5, 7, ACCEPT), epoch=-1)
+    assert (windows(node), fronts(node)) == ([], [(0, 4, True)])
+    monkeypatch.setattr(type(node.broker), "shows", lambda *arguments: False)
+    assert fronts(node) == []
+
+
+def test_finished_records_that_the_state_only_counts_leave_the_front_inexact():
+    state = StoredShareState(0, start_offset=2, delivery_complete_count=5, ranges=[(2, 3, 2, 1), (7, 7, 2, 1)])
+    assert state.front() == (4, False)

@@ -11,7 +11,7 @@ from support.fakes.tier_node import TOPIC
 from logctl.engine.broker.shares.dead_letters import DeadLetterCause
 from logctl.engine.broker.shares.leader.fetching import ShareFetching
 from logctl.engine.broker.shares.leader.partition import IDLE_MS
-from logctl.engine.broker.shares.leader.spans import ACCEPT, ARCHIVING, REJECT, RELEASE, RENEW
+from logctl.engine.broker.shares.leader.spans import ACCEPT, ARCHIVING, GAP, REJECT, RELEASE, RENEW
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import TopicImage
 from logctl.security.acl import AclResource
@@ -295,6 +295,19 @@ def test_dead_letters_are_written_between_archiving_and_archived_also_by_the_nex
         letter[4]()
     node.run()
     assert node.snapshot().start_offset == 10
+
+
+@pytest.mark.parametrize(("topic", "dropped"), [("dlq.jobs", 3), ("", 0)])
+def test_letters_that_share_version_1_denies_are_counted_and_logged_once(node, ann, monkeypatch, topic, dropped):
+    node.set_group(errors_deadletterqueue_topic_name=topic, share_delivery_count_limit="2")
+    lines = []
+    monkeypatch.setattr(node.broker, "log_event", lambda area, line: lines.append(line))
+    monkeypatch.setitem(node.broker.image.features, "share.version", 1)
+    assert ann.acknowledge((0, 1, REJECT), (2, 2, RELEASE), (3, 3, GAP), (4, 9, ACCEPT)) == errors.NONE
+    assert ann.fetch() == [(2, 2, 2)]
+    assert ann.acknowledge((2, 2, RELEASE)) == errors.NONE
+    assert (node.snapshot().start_offset, node.broker.dead_letters.totals["jobs"].dropped) == (10, dropped)
+    assert sum("share.version" in line for line in lines) == bool(dropped)
 
 
 # Changes around the leader.

@@ -1,0 +1,110 @@
+"""The share groups that cannot write dead letters after a plan, whichever part of their setup the plan changes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from logctl.admin.changes.consequence import Consequence, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups.dead_letters import (
+    CREATE_SETTING,
+    ENABLE_SETTING,
+    FEATURE,
+    FEATURE_LEVEL,
+    PREFIX_SETTING,
+    TOPIC_SETTING,
+    DeadLetterSetup,
+    DeadLetterTopic,
+    enabled_topics,
+    is_true,
+    read_setup,
+)
+from logctl.admin.groups.groups import GroupSelection, served_groups
+from logctl.admin.wording import listed
+from logctl.client.admin.configs import existing, group_values
+from logctl.client.admin.group_kinds import SHARE
+from logctl.client.link import NotOffered
+from logctl.common.errors import AccessDenied
+
+DEAD_LETTERS_DROPPED: Final = "dead-letters-dropped"
+
+
+class _PlannedSetup:
+    """What a plan changes of the setup. `groups`: the new dead-letter topics; `enabled`: by topic."""
+
+    def __init__(self, plan: Plan) -> None:
+        self.groups: dict[str, str | None] = {}
+        self.enabled: dict[str, bool] = {}
+        self.created: set[str] = set()
+        self.deleted: set[str] = set()
+        self.broker: dict[str, str] = {}
+        self.has_feature: bool | None = None
+        for (kind, name), before, after in plan.changes:
+            old: dict[str, Any] = (before or {}).get("configs") or {}
+            new: dict[str, Any] = (after or {}).get("configs") or {}
+            if kind == "group" and TOPIC_SETTING in new:
+                self.groups[name] = new[TOPIC_SETTING]
+            elif kind == "topic" and after is None:
+                self.deleted.add(name)
+                self.enabled.pop(name, None)
+            elif kind == "topic" and (before is None or old.get(ENABLE_SETTING) != new.get(ENABLE_SETTING)):
+                self.enabled[name] = is_true(new.get(ENABLE_SETTING))
+                if before is None:
+                    self.created.add(name)
+            elif kind in ("broker", "all"):
+                self.broker |= {key: new[key] for key in (PREFIX_SETTING, CREATE_SETTING) if new.get(key) is not None}
+                if is_true(old.get(CREATE_SETTING)) and new.get(CREATE_SETTING) is None:
+                    self.broker[CREATE_SETTING] = "false"
+            elif kind == "feature" and name == FEATURE and after:
+                self.has_feature = after.get("level", 0) >= FEATURE_LEVEL
+
+    def may_harm_other_groups(self, session: Session) -> bool:
+        if self.has_feature is False or self.broker:
+            return True
+        topics = self.deleted | {name for name, is_on in self.enabled.items() if not is_on} - self.created
+        return bool(topics) and any(enabled_topics(session.cluster, topics, session.deadline).values())
+
+    def applied(self, setup: DeadLetterSetup) -> DeadLetterSetup:
+        kept = {topic: is_enabled for topic, is_enabled in setup.enabled.items() if topic not in self.deleted}
+        has_feature = setup.has_feature if self.has_feature is None else self.has_feature
+        return DeadLetterSetup(has_feature, {**kept, **self.enabled}, {**setup.broker, **self.broker})
+
+
+def of_dead_letters(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield each dead-letter topic that the plan names although it cannot work, or that stops working."""
+    planned = _PlannedSetup(plan)
+    present = _present_topics(session) if planned.may_harm_other_groups(session) else {}
+    topics = {group: topic for group, topic in {**present, **planned.groups}.items() if topic}
+    if not topics:
+        return
+    before = read_setup(session.cluster, set(topics.values()), session.deadline)
+    after = planned.applied(before)
+    faulty: dict[DeadLetterTopic, list[str]] = {}
+    for group, topic in sorted(topics.items()):
+        old, new = before.checked(topic), after.checked(topic)
+        if new and new.fault and (group in planned.groups or not (old and old.fault)):
+            faulty.setdefault(new, []).append(group)
+    for checked, groups in faulty.items():
+        detail, hint = checked.explained()
+        message = (
+            f"{'group' if len(groups) == 1 else 'groups'} {listed(groups, 5)} will archive rejected and exhausted "
+            f"records without dead letters: after this change, {detail}"
+        )
+        is_named = any(group in planned.groups for group in groups)
+        advice = hint if is_named else f"first change or unset {TOPIC_SETTING} with `logctl config`"
+        yield warning(DEAD_LETTERS_DROPPED, message, advice, groups=groups, topic=checked.name, fault=checked.fault)
+
+
+def _present_topics(session: Session) -> dict[str, str]:
+    """Return the dead-letter topics by group, also of groups without a first member if the user may list them."""
+    cluster, deadline = session.cluster, session.deadline
+    try:
+        groups = [entity.name for entity in existing(cluster, "group", deadline)]
+    except NotOffered:
+        return {}
+    except AccessDenied:
+        served = served_groups(cluster, GroupSelection(), deadline)
+        groups = [group.name for group in served.groups if group.kind.lower() == SHARE]
+    return group_values(cluster, groups, TOPIC_SETTING, deadline)
