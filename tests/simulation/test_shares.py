@@ -26,7 +26,7 @@ def play(nodes: int, seed: int) -> ShareSimulation:
     return simulation
 
 
-@pytest.mark.parametrize(("nodes", "seed"), [(1, 1), pytest.param(3, 3, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("nodes", "seed"), [(1, 1), pytest.param(3, 4, marks=pytest.mark.slow)])
 def test_every_invariant_holds(nodes: int, seed: int) -> None:
     deliveries = play(nodes, seed).ledger.deliveries()
     assert {lent.verdict for lent in deliveries if lent.answer} == {GAP, ACCEPT, RELEASE, REJECT}

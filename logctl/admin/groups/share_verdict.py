@@ -7,6 +7,7 @@ Progress is the number of finished records, which is the end offset minus the la
 
     ok              the group has no start offset, and the partition holds nothing
     (none)          the group has no start offset, or the end is unknown
+    out-of-range    the start offset lies beyond the partition's end
     unsubscribed    records are unfinished, and the members subscribe to other topics only
     expired         unfinished records were deleted
     stopped         records are unfinished, and the group has no members
@@ -110,6 +111,9 @@ def judge_share(
 ) -> LagVerdict:
     """Return the verdict on one partition. `samples`: the oldest first; none if the lag is unknown. `subscribed`: the
     topics of the group's members."""
+    if entry.committed is not None and entry.log_end is not None and entry.committed > entry.log_end:
+        reason = f"the start offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"
+        return LagVerdict("out-of-range", reason)
     if not samples:
         return _without_lag(entry)
     last, recent = samples[-1], _before(samples, RECENT_S)

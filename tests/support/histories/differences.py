@@ -28,6 +28,10 @@ DIFFERENCES: dict[str, list[tuple[str, str, str]]] = {
     "A new session notices a reset. Apache Kafka delivers from the old state while a member is connected.": [
         ("a_reset_while_the_connection_stays_open", "a fetch -> t-0 2-3x2", "a fetch -> t-0 0-3x1"),
     ],
+    "A start offset beyond the log's end moves back to the end. Apache Kafka skips the new records below it.": [
+        ("offsets_are_reset_beyond_the_log", "t-0 8-9x1", "t-0 6-9x1"),
+    ],
+    "Markers and gaps without a record are archived. Apache Kafka lends them, and librdkafka keeps their locks.": [],
     "Records below the log start offset are never delivered, and their locks do not hold the window.": [
         ("trimming_ends_inside_a_new_batch", "t-0 1-3x1", "t-0 3x1"),
         ("trimming_passes_a_full_window", "b fetch -> ok", "b fetch -> t-0 100-149x1"),

@@ -9,7 +9,9 @@ the end if no record is recent enough; a new session notices a reset of the grou
 client above its quota acquires nothing, instead of losing acquired records until their locks expire.
 Records below the log start offset are never delivered, their locks do not hold the window, and they leave the lag when
 a fetch passes them. An unknown acquire mode is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR, and a `batch_size` of 0 gives
-no empty range.
+no empty range. Transaction markers and gaps are acquired only together with a record, and otherwise archived, because
+librdkafka does not acknowledge a response without records. A group whose state reaches beyond the end of the log, or
+covers records that the log has lost, moves back to the first such offset.
 """
 
 from __future__ import annotations

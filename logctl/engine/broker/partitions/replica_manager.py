@@ -96,6 +96,7 @@ class ReplicaManager:
         """Replicas with another leader than before, or removed ones, for the `IsrManager`."""
         self.notes = LogCheckpoints(self.directories, self._by_name, appends, log_event)
         self.is_started = False
+        self.topic_ids_at_start: frozenset[bytes] = frozenset()
         self._retention_due_ms = 0
         self._checkpoint_due_ms = 0
         self.configure(rules)
@@ -129,6 +130,7 @@ class ReplicaManager:
     def starting(self, image: Image, now_ms: int) -> Iterator[None]:
         """The same, a portion at a time."""
         self._now_ms, self._is_only_broker = now_ms, len(image.brokers) < 2
+        self.topic_ids_at_start = frozenset(image.topic_names)
         self._openings.follow(image)
         self.losses.begin(image)
         lying = yield from self._openings.find(self.directories, image, self._node_id)

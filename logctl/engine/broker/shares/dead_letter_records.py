@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.log.disk import DiskFault
@@ -29,6 +30,7 @@ class DeadLetter(NamedTuple):
     offset: int
     delivery_count: int
     message: str
+    is_rejected: bool
 
 
 class _ContentPending(Exception):
@@ -36,8 +38,9 @@ class _ContentPending(Exception):
 
 
 class DeadLetterBuilder:
-    """Makes the records for one share partition. `without_content` counts the copies that were wanted and not made:
-    the source record is compacted, trimmed or unreadable, or too large for the dead-letter topic."""
+    """Makes the records for one share partition. The last `build` has dealt with `taken` letters, and has left out
+    those at the offsets `keyless`. `without_content` counts its copies that were wanted and not made: the source record
+    is compacted, trimmed or unreadable, or too large for the dead-letter topic."""
 
     def __init__(self, broker: Broker, key: SharePartitionKey) -> None:
         self._broker = broker
@@ -46,33 +49,49 @@ class DeadLetterBuilder:
         self._read_offsets = range(0)
         self._records: dict[int, Record] = {}
         """Those of `_read_offsets` that exist."""
-        self.without_content = 0
+        self._markers = range(0)
+        self.taken = self.without_content = 0
+        self.keyless: list[int] = []
 
-    def build(self, letters: Iterable[DeadLetter], max_bytes: int, *, copies: bool, waits: bool) -> list[NewRecord]:
-        """The records of as many of the first letters as fit a batch of `max_bytes`. If it `waits`, the list ends
-        before a letter whose content is pending, and may be empty."""
+    def build(
+        self, letters: Iterable[DeadLetter], max_bytes: int, *, copies: bool, waits: bool, needs_keys: bool
+    ) -> list[NewRecord]:
+        """The records of as many of the first letters as fit a batch of `max_bytes`; markers and gaps get none. If it
+        `waits`, the list ends before a letter whose content is pending, and may be empty."""
         records: list[NewRecord] = []
         size_bytes, wall_ms = HEADER_BYTES, self._broker.wall.at(self._broker.clock())
-        self.without_content = 0
-        for letter in letters:
+        self.taken, self.without_content, self.keyless = 0, 0, []
+        for letter in islice(letters, BATCH_LETTERS):
             try:
-                source = self._source(letter.offset) if copies else None
+                source = self._source(letter.offset)
             except _ContentPending:
-                if waits:
+                if waits and (copies or not letter.is_rejected):
                     break
                 source = None
-            headers = self._headers(letter)
+            if source is None and self._is_no_record(letter):
+                self.taken += 1
+                continue
+            headers, source = self._headers(letter), source if copies else None
             record_bytes = _RECORD_OVERHEAD_BYTES + len(header_section(headers))
             content_bytes = len(source.key or b"") + len(source.value or b"") if source else 0
             if HEADER_BYTES + record_bytes + content_bytes > max_bytes:
                 source, content_bytes = None, 0
-            size_bytes += record_bytes + content_bytes
-            if records and (size_bytes > min(max_bytes, BATCH_BYTES) or len(records) == BATCH_LETTERS):
-                break
             key, value = (source.key, source.value) if source else (None, None)
-            records.append(NewRecord(key, value, headers, wall_ms))
-            self.without_content += copies and source is None
+            if needs_keys and key is None:
+                self.keyless.append(letter.offset)
+            else:
+                size_bytes += record_bytes + content_bytes
+                if records and size_bytes > min(max_bytes, BATCH_BYTES):
+                    break
+                records.append(NewRecord(key, value, headers, wall_ms))
+                self.without_content += copies and source is None
+            self.taken += 1
         return records
+
+    def _is_no_record(self, letter: DeadLetter) -> bool:
+        """Whether an offset without a source record is a marker or a gap. A member has seen what it rejects, so
+        compaction has removed such a record since."""
+        return letter.offset in self._markers or (letter.offset in self._read_offsets and not letter.is_rejected)
 
     def _headers(self, letter: DeadLetter) -> tuple[tuple[str, bytes], ...]:
         values = {
@@ -108,9 +127,11 @@ class DeadLetterBuilder:
         batch = bytearray(place.length)
         place.file.pread_into(batch, place.position)
         header = read_header(batch)
-        self._read_offsets = range(min(offset, header.base_offset), header.last_offset + 1)
-        if not header.is_control:
+        if header.is_control:
+            self._markers = range(header.base_offset, header.last_offset + 1)
+        else:
             self._records = {record.offset: record for record in iter_records(batch)}
+        self._read_offsets = range(min(offset, header.base_offset), header.last_offset + 1)
 
     def _locate(self, replica: Replica, offset: int) -> FileRange | None:
         tier = self._broker.tier

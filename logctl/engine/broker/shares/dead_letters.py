@@ -91,7 +91,7 @@ class _Queue:
     def letters(self) -> Iterator[DeadLetter]:
         for job in self.jobs:
             for offset in job.offsets:
-                yield DeadLetter(offset, job.delivery_count, job.cause.value)
+                yield DeadLetter(offset, job.delivery_count, job.cause.value, job.cause is DeadLetterCause.REJECTED)
 
     def count(self) -> int:
         return sum(len(job.offsets) for job in self.jobs)
@@ -99,7 +99,7 @@ class _Queue:
 
 @dataclass(slots=True, eq=False)
 class _Batch:
-    """The first `count` letters of a queue in flight: a `ChannelItem`, or a pending batch of a replica of this node."""
+    """The next `count` letters of a queue in flight: a `ChannelItem`, or a pending batch of a replica of this node."""
 
     queue: _Queue
     topic: TopicImage
@@ -199,6 +199,8 @@ class DeadLetterWriter(Watcher):
     def _send(self, queue: _Queue, now_ms: int) -> None:
         """Raises WireError."""
         broker, topic = self._broker, self._topic_of(queue.key.group_id)
+        if topic.topic_id == queue.key.topic_id:
+            raise WireError(errors.INVALID_CONFIG, "the group reads its own dead-letter topic, so letters would loop")
         partition = queue.key.partition % len(topic.partitions)
         leader = topic.partitions[partition].leader
         if leader < 0:
@@ -210,8 +212,11 @@ class DeadLetterWriter(Watcher):
         )
         copies = broker.groups.share_settings(queue.key.group_id).dead_letters_copy_record
         waits = now_ms - queue.progress_ms < _CONTENT_TIMEOUT_MS
-        records = queue.builder.build(queue.letters(), max_bytes, copies=copies, waits=waits)
+        needs_keys = "compact" in configs.get("cleanup.policy", broker.settings.text("log.cleanup.policy"))
+        records = queue.builder.build(queue.letters(), max_bytes, copies=copies, waits=waits, needs_keys=needs_keys)
         if not records:
+            if queue.builder.taken:
+                self._pass_taken(queue, now_ms)
             return
         data, deadline_ms = memoryview(build_batch(records)), now_ms + _REPLICATION_TIMEOUT_MS
         batch = queue.batch = _Batch(queue, topic, partition, data, len(records), self._continue_soon, deadline_ms)
@@ -267,17 +272,25 @@ class DeadLetterWriter(Watcher):
     # Outcomes.
 
     def _on_outcome(self, queue: _Queue, count: int, now_ms: int) -> None:
-        """The first `count` letters are written, or have met `queue.error`."""
-        queue.batch, error = None, queue.error
+        """So many letters are written, or have met `queue.error`: those of the batch, or else all."""
+        batch, queue.batch, error = queue.batch, None, queue.error
         if error is None:
             totals = self.totals[queue.key.group_id]
             totals.written += count - queue.builder.without_content
             totals.without_content += queue.builder.without_content
-            self._advance(queue, count, now_ms)
+            self._pass_taken(queue, now_ms)
         elif errors.describe(error.code).retriable:
             queue.resume_ms = now_ms + min((now_ms - queue.progress_ms) // 4, _LONGEST_PAUSE_MS)
         else:
-            self._drop(queue, count, error.message, now_ms)
+            self._drop(queue, queue.builder.taken if batch else count, error.message, now_ms)
+
+    def _pass_taken(self, queue: _Queue, now_ms: int) -> None:
+        """Finish the letters of the last build, and report those that were left out for lack of a key."""
+        builder = queue.builder
+        if builder.keyless:
+            reason = "the dead-letter topic is compacted, and these letters have no key"
+            self._count_dropped(queue.key, builder.topic, builder.keyless[0], len(builder.keyless), reason, now_ms)
+        self._advance(queue, builder.taken, now_ms)
 
     def _drop(self, queue: _Queue, count: int, reason: str, now_ms: int) -> None:
         self._count_dropped(queue.key, queue.builder.topic, queue.jobs[0].offsets.start, count, reason, now_ms)

@@ -74,6 +74,8 @@ def counting(offset, deliveries, redeliveries):
         (lambda s: queue(s, 0, s, counting(s, 5 * s, 4 * s)), "redelivering"),
         (lambda s: queue(s, 0, s, counting(s, 100 * s, 4 * s)), "ok"),
         (lambda s: queue(s, 0, s, counting(s, 5000 + s, 4000)), "ok"),
+        (lambda s: queue(50, 0, 30), "out-of-range"),
+        (lambda s: queue(50, None, 30, members=()), "out-of-range"),
         (lambda s: queue(None, None, 57), None),
         (lambda s: queue(None, None, 0), "ok"),
     ],

@@ -1,24 +1,27 @@
-"""Reading a partition's log for a share group. Only batch headers are read; the records leave as a range of a file."""
+"""Reading a partition's log for a share group. Mostly only headers are read; records leave as a range of a file."""
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from operator import itemgetter
 from struct import Struct
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.partitions.aborted_transactions import aborted_transactions
 from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.broker.tiering.faults import ReadPending
+from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
 from logctl.wire.errors import WireError
-from logctl.wire.records import CONTROL, HEADER, HEADER_BYTES, LENGTH_PREFIX_BYTES, MAGIC, TRANSACTIONAL
+from logctl.wire.records import CONTROL, HEADER, HEADER_BYTES, LENGTH_PREFIX_BYTES, MAGIC, TRANSACTIONAL, iter_records
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.shares.leader.spans import OffsetRange
 
-_HEADER_START: Final = Struct(">qi4xb4xhi")
-"""The base offset, length, magic, attributes and last offset delta of a batch."""
+_HEADER_FIELDS: Final = Struct(">qi4xb4xhi30xi")
+"""The base offset, length, magic, attributes, last offset delta and record count of a batch."""
 _SMALL_BATCH_BYTES: Final = 4096
 _CHUNK_BYTES: Final = 64 << 10
 """Behind a small batch up to so much is read at once; behind a larger batch, only the next header."""
@@ -83,6 +86,8 @@ class LogExcerpt:
         """Where each batch begins, and where the last batch ends."""
         self._transactional: list[tuple[OffsetRange, int, bool]] = []
         """The offsets and producer id of each transactional batch, and whether the batch is a marker."""
+        self._sparse: dict[int, int] = {}
+        """By index, the number of data records of each batch that has fewer of them than offsets."""
 
     @property
     def is_at_end(self) -> bool:
@@ -94,7 +99,7 @@ class LogExcerpt:
         Raises WireError CORRUPT_MESSAGE if that is the first header."""
         batches, positions, read_into = self.batches, self._positions, self._records.file.pread_into
         position, (expected, highest) = self._records.position, self._offsets
-        end, unpack = position + self.size_bytes, _HEADER_START.unpack_from
+        end, unpack = position + self.size_bytes, _HEADER_FIELDS.unpack_from
         chunk = header = bytearray(HEADER_BYTES)
         chunk_position, chunk_end, size = position, position, _SMALL_BATCH_BYTES
         while expected <= offset and position < end:
@@ -106,7 +111,7 @@ class LogExcerpt:
                 chunk_position, chunk_end = position, position + read_into(chunk, position)
                 if position + HEADER_BYTES > chunk_end:
                     break
-            first, length, magic, flags, delta = unpack(chunk, position - chunk_position)
+            first, length, magic, flags, delta, count = unpack(chunk, position - chunk_position)
             size, last = length + LENGTH_PREFIX_BYTES, first + delta
             if magic != MAGIC or size < HEADER_BYTES or position + size > end or not expected <= last <= highest:
                 break
@@ -115,6 +120,8 @@ class LogExcerpt:
             if flags & TRANSACTIONAL:
                 producer_id = HEADER.unpack_from(chunk, position - chunk_position)[9]
                 self._transactional.append(((first, last), producer_id, bool(flags & CONTROL)))
+            if flags & CONTROL or count <= delta:
+                self._sparse[len(batches)] = 0 if flags & CONTROL else count
             position, expected = position + size, last + 1
             batches.append((first, last))
             positions.append(position)
@@ -152,6 +159,28 @@ class LogExcerpt:
             elif producer_id in producers:
                 aborted.append(offsets)
         return aborted
+
+    def has_record(self, first: int, last: int) -> bool:
+        """Whether the scanned batches have a data record at these offsets, and not only markers and gaps."""
+        for index in range(bisect_left(self.batches, first, key=itemgetter(1)), len(self.batches)):
+            batch_first, batch_last = self.batches[index]
+            if batch_first > last:
+                break
+            if index not in self._sparse:
+                return True
+            is_covered = first <= batch_first and batch_last <= last
+            if self._sparse[index] and (is_covered or self._batch_has_record(index, first, last)):
+                return True
+        return False
+
+    def _batch_has_record(self, index: int, first: int, last: int) -> bool:
+        """An unreadable batch may have one."""
+        batch = bytearray(self._positions[index + 1] - self._positions[index])
+        try:
+            self._records.file.pread_into(batch, self._positions[index])
+            return any(first <= record.offset <= last for record in iter_records(batch))
+        except (DiskFault, WireError):
+            return True
 
     def records_of(self, first: int, last: int) -> FileRange:
         """The scanned batches that hold these offsets; at least one batch."""

@@ -2,9 +2,10 @@
 
 Theory of operation
 -------------------
-The first fetch reads the stored state, which fences earlier leaders. Every change of the window is stored before it
-takes effect; the share coordinator's client keeps the order of the writes. An acknowledgement or a release whose write
-fails is rolled back. An expiry and the end of archiving take effect even then, because no member would repeat them.
+The first fetch reads the stored state, which fences earlier leaders (`state_loader.py`). Every change of the window is
+stored before it takes effect; the share coordinator's client keeps the order of the writes. An acknowledgement or a
+release whose write fails is rolled back. An expiry and the end of archiving take effect even then, because no member
+would repeat them.
 
 An operator resets or deletes the state at the share coordinator, which tells no leader. A leader learns of the reset
 when a write is fenced, and asks whenever a member adds the partition to its session.
@@ -22,6 +23,7 @@ from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.shares.dead_letters import DeadLetterCause
 from logctl.engine.broker.shares.leader.log_reader import LogExcerpt, ReadLimits, read_log
 from logctl.engine.broker.shares.leader.spans import ACQUIRED, ARCHIVED, ARCHIVING, DeliveryRules, Demand, RecordSpan
+from logctl.engine.broker.shares.leader.state_loader import StateLoader, end_of_epoch
 from logctl.engine.broker.shares.leader.window import Delivery, ShareWindow
 from logctl.engine.broker.shares.state.model import UNSET, SharePartitionKey, StateAnswer, StateWrite
 from logctl.engine.broker.tiering.faults import ReadPending
@@ -45,6 +47,7 @@ _CODE_FOR_MEMBERS: Final = {
     errors.NOT_COORDINATOR: errors.COORDINATOR_NOT_AVAILABLE,
     errors.COORDINATOR_NOT_AVAILABLE: errors.COORDINATOR_NOT_AVAILABLE,
     errors.COORDINATOR_LOAD_IN_PROGRESS: errors.COORDINATOR_NOT_AVAILABLE,
+    errors.KAFKA_STORAGE_ERROR: errors.KAFKA_STORAGE_ERROR,
     errors.GROUP_ID_NOT_FOUND: errors.GROUP_ID_NOT_FOUND,
     errors.UNKNOWN_TOPIC_OR_PARTITION: errors.UNKNOWN_TOPIC_OR_PARTITION,
     errors.FENCED_LEADER_EPOCH: errors.NOT_LEADER_OR_FOLLOWER,
@@ -93,7 +96,16 @@ class SharePartition(WatchKey):
     def _load(self) -> None:
         self.window, self._time_search = None, None
         self.reads_under_way += 1
-        self._broker.share_state.read(self.key, self.leader_epoch, self._on_loaded)
+        is_old_topic = self.key.topic_id in self._broker.replicas.topic_ids_at_start
+        is_inherited = is_old_topic and self.key not in self._leader.loaded_keys
+        StateLoader(
+            self._broker,
+            self.key,
+            self.replica,
+            lambda: not self.is_dropped,
+            self._on_loaded,
+            is_inherited=is_inherited,
+        ).start()
 
     def _on_loaded(self, answer: StateAnswer) -> None:
         self.reads_under_way -= 1
@@ -103,6 +115,7 @@ class SharePartition(WatchKey):
             self.load_error = _error_for_members(answer).code
             self._leader.drop(self)
             return
+        self._leader.loaded_keys.add(self.key)
         self._state_epoch, self._has_stored_start = answer.state_epoch, answer.start_offset != UNSET
         if self._has_stored_start:
             self.window = window = ShareWindow(answer.start_offset, answer.ranges)
@@ -110,6 +123,24 @@ class SharePartition(WatchKey):
             for span in window.spans:
                 span.is_rejected = span.count < delivery_limit
             self._write_dead_letters(window, window.spans)
+        self._broker.waiting.stir(self)
+
+    def enter_epoch(self) -> bool:
+        """Continue in the replica's leader epoch; returns False if the window cannot be kept. No record is acquired
+        until the epoch is stored, or the next leader would take the progress in this epoch for lost records."""
+        if self.window is None or not self.replica.awake:
+            return False
+        if self.window.end > end_of_epoch(self.replica, self.leader_epoch):
+            return False
+        self.leader_epoch = self.replica.leader_epoch
+        self.reads_under_way += 1
+        self._broker.share_state.read(self.key, self.leader_epoch, self._on_epoch_stored)
+        return True
+
+    def _on_epoch_stored(self, answer: StateAnswer) -> None:
+        self.reads_under_way -= 1
+        if answer.code:
+            self._leader.drop(self)
         self._broker.waiting.stir(self)
 
     def check_state_epoch(self) -> None:
@@ -218,6 +249,8 @@ class SharePartition(WatchKey):
         """The lowest offset that can be acquired, whether or not the log has it yet; None while the window is full.
         Raises ReadPending until the window is known, WireError and DiskFault."""
         self.fetched_ms = now_ms
+        if self.window is not None and self.window.end > self.replica.log.end_offset:
+            self._load()
         if self.reads_under_way:
             raise ReadPending
         window, log_start_offset = self.window or self._begin(now_ms), self.replica.log.start_offset
@@ -260,7 +293,14 @@ class SharePartition(WatchKey):
             return []
         aborted = excerpt.aborted_batches() if is_committed else []
         deliveries = window.acquire(demand, excerpt.batches, rules, now_ms)
-        return window.discard(deliveries, aborted) if aborted else deliveries
+        if aborted:
+            deliveries = window.discard(deliveries, aborted)
+        if deliveries and not any(excerpt.has_record(first, last) for first, last, _ in deliveries):
+            # librdkafka does not acknowledge a response without records, whose locks would hold the window.
+            window.discard(deliveries, [(deliveries[0][0], deliveries[-1][1])])
+            self._store(window, [], None)
+            return []
+        return deliveries
 
     # Acknowledgements, releases and expiry.
 

@@ -62,6 +62,8 @@ class ShareLeader:
         self.broker = broker
         self.sessions = ShareSessions()
         self.partitions: dict[SharePartitionKey, SharePartition] = {}
+        self.loaded_keys: set[SharePartitionKey] = set()
+        """The share partitions whose state this process may have written."""
         self.totals = ShareTotals()
         self._timers: list[tuple[int, SharePartitionKey]] = []
         """A heap. An entry counts while its time is the partition's `timer_ms`; keys keep no partition in memory."""
@@ -109,8 +111,8 @@ class ShareLeader:
     def _keep(self, partition: SharePartition) -> bool:
         """Drop the partition unless this node has led it all the time; no other leader fits between adjacent epochs."""
         replica = partition.replica
-        if replica.is_leader and replica.leader_epoch - partition.leader_epoch <= 1:
-            partition.leader_epoch = replica.leader_epoch
+        new_epochs = replica.leader_epoch - partition.leader_epoch
+        if replica.is_leader and (new_epochs == 0 or (new_epochs == 1 and partition.enter_epoch())):
             return True
         self.drop(partition)
         return False
@@ -124,6 +126,8 @@ class ShareLeader:
 
     def apply(self, delta: Delta) -> None:
         """The image has changed, and the replicas know."""
+        if delta.deleted:
+            self.loaded_keys = {key for key in self.loaded_keys if key.topic_id in delta.new.topic_names}
         if not _has_share_groups(delta.new):
             self.sessions.clear()
             for partition in list(self.partitions.values()):

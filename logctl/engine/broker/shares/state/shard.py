@@ -122,7 +122,7 @@ class ShareStateShard:
         _require_not_negative("leader epoch", leader_epoch)
         state = self._state_for_leader(key, leader_epoch, "Read")
         self._require_partition(key)
-        if leader_epoch != state.highest_leader_epoch:
+        if leader_epoch != state.leader_epoch:
             self._change(result, key, state, leader_epoch, state.start_offset, state.delivery_complete_count, ())
             state = self.states[key]
         return StateAnswer(state_epoch=state.state_epoch, start_offset=state.start_offset, ranges=tuple(state.ranges))

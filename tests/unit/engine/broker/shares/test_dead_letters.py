@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from support.fakes import configs
 from support.fakes.tier_node import TOPIC, TierNode
+from support.generators.logs import append, end_transaction, numbered
 
 from logctl.engine.broker.shares.dead_letters import DeadLetterCause, DeadLetterTotals
 from logctl.engine.broker.shares.state.model import SharePartitionKey
@@ -118,6 +119,38 @@ def test_a_compacted_record_gets_a_letter_without_content(node):
     node.finish()
     keys = [letter.key for letter in node.letters()]
     assert (keys[:3], keys[-1], offsets(node.letters())) == ([b"a", None, None], b"b", list(range(8)))
+    node.broker.dead_letters.write(key, 0, 2, 5, DeadLetterCause.DELIVERY_LIMIT, lambda: node.finished.append(key))
+    node.finish()
+    assert offsets(node.letters())[8:] == [0]
+
+
+@pytest.mark.parametrize("copies", [False, True])
+@pytest.mark.parametrize("cause", DeadLetterCause)
+def test_a_marker_gets_no_letter(node, copies, cause):
+    node.configure_group(copy_record_enable=str(copies))
+    append(node.log(), numbered(1, 0, 2, transactional=True))
+    end_transaction(node.log(), 1, commit=True)
+    node.reject(2, 2, cause=cause)
+    node.finish()
+    node.reject(0, 2, cause=cause)
+    node.finish()
+    assert (offsets(node.letters()), node.totals) == ([0, 1], DeadLetterTotals(written=2))
+
+
+def test_a_record_of_the_dead_letter_topic_gets_no_letter(node):
+    node.append(build_batch([NewRecord(None, b"v", (), node.now_ms)]), topic="dlq.jobs")
+    key = SharePartitionKey("jobs", node.broker.image.topics["dlq.jobs"].topic_id, 0)
+    node.broker.dead_letters.write(key, 0, 0, 1, DeadLetterCause.REJECTED, lambda: node.finished.append(key))
+    node.finish()
+    assert (len(node.letters()), len(node.said("shares")), node.totals) == (1, 1, DeadLetterTotals(dropped=1))
+
+
+def test_a_compacted_topic_gets_the_letters_that_have_keys(node):
+    configs.put(node, configs.TOPIC, "dlq.jobs", cleanup_policy="compact")
+    node.append(build_batch([NewRecord(key, b"v", (), node.now_ms) for key in (b"a", None, b"c")]))
+    node.reject(0, 2)
+    node.finish()
+    assert (offsets(node.letters()), node.totals) == ([0, 2], DeadLetterTotals(written=2, dropped=1))
 
 
 def test_a_store_that_stays_away_delays_the_letter_and_costs_only_its_content(node):

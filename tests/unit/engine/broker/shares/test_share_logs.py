@@ -7,7 +7,7 @@ from support.fakes.share_leader_node import ShareLeaderNode, ShareMember, acquir
 from support.fakes.tier_node import TOPIC
 from support.generators.logs import NOW, append, compact, end_transaction, numbered
 
-from logctl.engine.broker.shares.leader.spans import ACCEPT
+from logctl.engine.broker.shares.leader.spans import ACCEPT, RELEASE
 from logctl.wire import errors
 from logctl.wire.messages.alter_replica_log_dirs import (
     AlterReplicaLogDir,
@@ -15,6 +15,7 @@ from logctl.wire.messages.alter_replica_log_dirs import (
     AlterReplicaLogDirTopic,
 )
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest
+from logctl.wire.records import NewRecord, build_batch
 
 TIERED = {"remote_storage_enable": "true", "local_retention_bytes": "1", "internal_segment_bytes": "1024"}
 
@@ -73,22 +74,131 @@ def test_a_start_at_the_end_outlasts_the_leader(node):
 
 @pytest.mark.parametrize("fields", [{}, {"max_records": 1, "share_acquire_mode": 1}], ids=["batches", "singly"])
 @pytest.mark.parametrize("topic_configs", [{}, TIERED | {"internal_segment_bytes": "200"}], ids=["local", "tiered"])
-def test_read_committed_delivers_markers_but_no_aborted_or_open_records(node, fields, topic_configs):
+def test_read_committed_delivers_no_aborted_or_open_records(node, fields, topic_configs):
     node.share(**topic_configs)
     node.set_group(share_isolation_level="read_committed")
     transact(node, (1, 2), (2, 2), (1, 1), (1, False), (1, 2), (2, True), (1, True), (2, 1))
     node.run(30_000)
     assert node.log().has_remote_part == bool(topic_configs)
-    assert drain(ShareMember(node, "ann"), **fields) == [2, 3, 5, 6, 7, 8, 9]
+    offsets = drain(ShareMember(node, "ann"), **fields)
+    assert [offset for offset in offsets if fields or offset not in (5, 8, 9)] == [2, 3, 6, 7]
+    assert node.snapshot().start_offset == 10
 
 
 def test_an_aborted_transaction_longer_than_the_window_is_passed_in_portions(node):
     node.share()
     node.set_group(share_isolation_level="read_committed", share_partition_max_record_locks="100")
     transact(node, *[(1, 100)] * 12, (1, False))
+    node.produce(1)
     asked = ShareMember(node, "ann").start_fetch(max_wait_ms=5000)
     node.run(1)
-    assert acquired(asked) == [(1200, 1200, 1)]
+    assert acquired(asked) == [(1200, 1201, 1)]
+
+
+@pytest.mark.parametrize("isolation", ["read_committed", "read_uncommitted"])
+def test_a_marker_without_a_record_is_archived_and_leaves_the_stored_lag(node, isolation):
+    node.share()
+    node.set_group(share_isolation_level=isolation)
+    transact(node, (1, 2), (1, True))
+    assert drain(ShareMember(node, "ann"), max_records=2) == [0, 1]
+    assert node.state_call("summarize").start_offset == 3
+
+
+def test_gaps_inside_a_batch_are_not_acquired_without_a_record(node):
+    node.share(cleanup_policy="compact", internal_segment_bytes="1024", min_cleanable_dirty_ratio="0")
+    for keys in (b"abbc", b"b", b"d", b"e"):
+        node.append(build_batch([NewRecord(bytes([key]), b"v" * (800 // len(keys)), (), NOW) for key in keys]))
+    for _ in range(10):
+        node.run(60_000)
+    assert drain(ShareMember(node, "ann"), max_records=1, share_acquire_mode=1) == [0, 3, 4, 5, 6]
+
+
+def lead(node, leader_epoch, *, restarts):
+    """Lead in this epoch. A single node would keep its epoch over a restart."""
+    if restarts:
+        node.restart()
+        node.load()
+    node.broker.replicas.get(TOPIC, 0).leader_epoch = leader_epoch
+
+
+def lose_records(node, offset):
+    node.broker.replicas.get(TOPIC, 0).cut(offset)
+
+
+def finish_all_but_offset_1(node):
+    node.share()
+    node.produce(*[1] * 8)
+    member = ShareMember(node, "ann")
+    assert member.fetch() == [(0, 7, 1)]
+    assert member.acknowledge((0, 0, ACCEPT), (1, 1, RELEASE), (2, 7, ACCEPT)) == errors.NONE
+    return member
+
+
+@pytest.mark.parametrize("new_records", [0, 2, 10])
+@pytest.mark.parametrize(("leader_epoch", "restarts"), [(0, True), (1, True), (1, False)])
+def test_the_state_moves_back_to_where_the_log_was_cut(node, new_records, leader_epoch, restarts):
+    finish_all_but_offset_1(node)
+    lose_records(node, 4)
+    lead(node, leader_epoch, restarts=restarts)
+    node.produce(*[1] * new_records)
+    assert drain(ShareMember(node, "bob")) == [1, *range(4, 4 + new_records)]
+    assert sum("from offset 4 on" in line for line in node.said("shares")) == 1
+
+
+def test_a_window_beyond_the_end_is_loaded_again_in_the_same_epoch(node):
+    member = finish_all_but_offset_1(node)
+    lose_records(node, 1)
+    assert member.fetch() == []
+    node.produce(2)
+    assert drain(member) == [1, 2]
+
+
+@pytest.mark.parametrize("step", ["initialize", "write"])
+def test_a_crash_during_the_repair_skips_nothing(node, step):
+    finish_all_but_offset_1(node)
+    lose_records(node, 4)
+    lead(node, 1, restarts=True)
+    node.produce(10)
+    setattr(node.broker.share_state, step, lambda *arguments: None)
+    ShareMember(node, "bob").start_fetch()
+    lead(node, 2, restarts=True)
+    assert set(drain(ShareMember(node, "cat"))) >= {1, *range(4, 14)}
+
+
+def test_a_reset_during_the_repair_wins(node):
+    finish_all_but_offset_1(node)
+    lose_records(node, 4)
+    lead(node, 1, restarts=True)
+    node.produce(*[1] * 10)
+    client, genuine = node.broker.share_state, node.broker.share_state.initialize
+    client.initialize = lambda *arguments: (genuine(node.key(), 5, 12, lambda answer: None), genuine(*arguments))
+    assert drain(ShareMember(node, "bob")) == [12, 13]
+
+
+def test_a_state_that_this_process_wrote_may_reach_beyond_the_end_at_its_start(node):
+    finish_all_but_offset_1(node)
+    lead(node, 0, restarts=True)
+    node.produce(2)
+    member = ShareMember(node, "bob")
+    assert drain(member) == [1, 8, 9]
+    node.broker.share_leader.drop(node.broker.share_leader.partitions[node.key()])
+    assert drain(member) == []
+
+
+@pytest.mark.parametrize("event", ["epoch", "reset", "reset and work"])
+def test_the_state_never_moves_back_without_a_loss(node, event):
+    member = finish_all_but_offset_1(node)
+    assert drain(member) == [1]
+    lead(node, 1, restarts=False)
+    assert member.fetch() == []
+    node.produce(2, 2)
+    if event != "epoch":
+        node.reset(2, 12 if event == "reset" else 10)
+    if event != "reset":
+        assert drain(ShareMember(node, "bob"))[-1] == 11
+    lead(node, 2, restarts=True)
+    node.produce(1)
+    assert drain(ShareMember(node, "cat")) == [12]
 
 
 def test_records_that_compaction_has_removed_are_passed(node):
