@@ -264,8 +264,9 @@ def lag(
 
     Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
     Records after an open transaction are counted separately. A partition without a committed offset shows '-' and is
-    left out of the total. Rates, the time to catch up, and verdicts such as 'stalled' need several samples: use --for
-    or --watch. Replaces kafka-consumer-groups --describe.
+    left out of the total; but in a topic that a streams group has begun to read, all its records count. Rates, the time
+    to catch up, and verdicts such as 'stalled' need several samples: use --for or --watch.
+    Replaces kafka-consumer-groups --describe.
 
     For a share group, COMMITTED is the start offset and the lag counts unfinished records. logctl nodes also report how
     many are waiting, in flight and redelivered, and the record at the front of the window. The lag includes aborted

@@ -139,11 +139,14 @@ def _is_stuck(backlog: Backlog, verdict: LagVerdict) -> bool:
     return backlog.consuming
 
 
+def _position(entry: PartitionLag) -> int:
+    """Return the committed offset, or the first offset of a partition without a commit."""
+    return (entry.start or 0) if entry.committed is None else entry.committed
+
+
 def _next_offset(entry: PartitionLag) -> int:
     """Transaction markers, aborted batches and compaction gaps may lie between the committed offset and the record."""
-    return (
-        (entry.committed or 0) if entry.oldest_offset is None or entry.front_until is not None else entry.oldest_offset
-    )
+    return _position(entry) if entry.oldest_offset is None or entry.front_until is not None else entry.oldest_offset
 
 
 def _is_new(evidence: Evidence, entry: PartitionLag) -> bool:
@@ -202,7 +205,7 @@ def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
 def _partition_text(entry: PartitionLag) -> str:
     if entry.lost:
         return f"{counted(entry.lost, 'record')} deleted before being read by the group"
-    return f"{counted(entry.lag or 0, 'record')} unread from offset {entry.committed:,}"
+    return f"{counted(entry.lag or 0, 'record')} unread from offset {_position(entry):,}"
 
 
 def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:

@@ -10,6 +10,7 @@ from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag import GroupLag, lag_of_groups
 from logctl.admin.groups.lag_window import JudgedGroup, Window
 from logctl.admin.groups.markers import MarkerFilter
+from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -43,6 +44,7 @@ class LagMonitor:
         """The groups as they are now. `times`: as `lag_of_groups` has it. `commit_times`: learn the commit intervals
         in the first look too."""
         found = lag_of_groups(cluster, self._wanted, deadline, times=times, markers=self._markers, topics=self._topics)
+        found = with_whole_topics(cluster, found, deadline, self._topics)
         self._window.add(self._clock(), found.groups)
         self.looks += 1
         if self.looks > 1 or commit_times:

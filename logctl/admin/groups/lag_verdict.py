@@ -6,6 +6,7 @@ A look is a time, the position of the group and the end of the partition. The ru
 that fits decides, and its reason goes with the verdict. They are based on those of Burrow, without two known flaws.
 
     ok              nothing was committed, and the partition holds nothing either
+    stopped         nothing was committed, the records count as lag (see `whole_topics`), and no member reads them
     (none)          nothing was committed, or the end is not known
     unsubscribed    something is unread, and the group's members subscribe to other topics only
     expired         the position lies before the partition's start
@@ -196,6 +197,8 @@ def _with_transaction(
 
 
 def _unknown(committed: int | None, end: int | None, known: LagFacts) -> LagVerdict:
+    if committed is None and known.lag and not known.read:
+        return _once(known.lag, False, known.unsubscribed)
     if committed is None:
         return _EMPTY if end is not None and end == known.start else _NO_COMMIT
     return _NO_END

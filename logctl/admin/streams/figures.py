@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import lag_of_groups
+from logctl.admin.groups.whole_topics import with_unread_counted, with_whole_topics
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics, role_in
 from logctl.admin.streams.instances import StreamsInstance, instances_of
 from logctl.admin.streams.listing import ApplicationInstance, ApplicationTopic, DescribedApplication
@@ -50,12 +51,12 @@ def _lags(
     names = tuple(application.name for application in applications if application.group is not None)
     if not names:
         return {}
-    found = lag_of_groups(cluster, GroupSelection(names), deadline)
+    found = with_whole_topics(cluster, lag_of_groups(cluster, GroupSelection(names), deadline), deadline)
     failures.update(found.failures)
     lags: dict[str, dict[str, int]] = {}
     for group in found.groups:
         of_topic = lags[group.group.name] = {}
-        for partition in group.partitions:
+        for partition in with_unread_counted(group).partitions:
             if partition.lag is not None:
                 of_topic[partition.topic] = of_topic.get(partition.topic, 0) + partition.lag
     return lags

@@ -22,8 +22,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.operations import group_resource, is_live, moves_text, moving, positions, state_of_group
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo, prepare, with_removal
 from logctl.admin.groups.reset_request import read_offsets_file
+from logctl.admin.groups.streams_status import topology_change_advice
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.topics.changes import DeleteTopics
+from logctl.client.admin.group_kinds import STREAMS
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
@@ -76,6 +78,10 @@ class ApplicationResetRequest(NamedTuple):
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
             warnings.append(f"the committed offsets of these Kafka Streams input topics are not reset: {_some(left)}")
+        if application.group is not None and application.group.kind == STREAMS:
+            warnings.append(
+                f"the reset keeps the topology of streams group {self.name}; {topology_change_advice(self.name)}"
+            )
         resets = [prepare(cluster, _scope(self.name, inputs), self.target, {self.name: filed}, deadline)]
         if self.intermediate:
             end = ResetTarget(ResetTo.LATEST)

@@ -426,7 +426,7 @@ def test_positions_are_copied_forgotten_and_the_group_deleted(
     again = logctl("group", "clone-offsets", group.name, canary, "-y")
     assert f"already has the committed offsets of {group.name}" in again.err
     logctl("group", "delete-offsets", canary, "--topic", f"{group.topic}:0", "-y")
-    assert column(lag(logctl, canary), "partition") == [1]
+    assert [offset is not None for offset in column(lag(logctl, canary), "committed")] == [False, True]
     logctl("group", "delete", "--matching", f"{canary}*", "-y")
     assert logctl("group", "list", canary, "-o", "name").out == ""
     assert f"group {canary} does not exist" in logctl("group", "delete", canary, "-y", code=1).err

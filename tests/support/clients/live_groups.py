@@ -23,7 +23,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
-from logctl.wire.messages.streams_group_heartbeat import StreamsGroupHeartbeatRequest, Subtopology, Topology
+from logctl.wire.messages.streams_group_heartbeat import StreamsGroupHeartbeatRequest, Subtopology, TopicInfo, Topology
 
 CLIENT_ID = "by-hand"
 
@@ -99,7 +99,9 @@ def take_shared(bootstrap: str, group: str, topic: str, count: int) -> list[byte
 
 
 @contextmanager
-def streams_member(bootstrap: str, group: str, topic: str) -> Iterator[Callable[[], bool]]:
+def streams_member(bootstrap: str, group: str, topic: str, *changelogs: str) -> Iterator[Callable[[], bool]]:
+    stores = [TopicInfo(name=name) for name in changelogs]
+    part = Subtopology(subtopology_id="0", source_topics=[topic], state_changelog_topics=stores)
     with Client(parse_addresses(bootstrap), CLIENT_ID) as client:
         member = _Member(client, group)
         state: dict[str, Any] = {"epoch": 0, "tasks": None}
@@ -119,7 +121,7 @@ def streams_member(bootstrap: str, group: str, topic: str) -> Iterator[Callable[
         answer = beat(
             0,
             rebalance_timeout_ms=60_000,
-            topology=Topology(epoch=0, subtopologies=[Subtopology(subtopology_id="0", source_topics=[topic])]),
+            topology=Topology(epoch=0, subtopologies=[part]),
             active_tasks=[],
             standby_tasks=[],
             warmup_tasks=[],

@@ -1,0 +1,99 @@
+"""Groups whose topics or topology have changed."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from support.clients.live_groups import share_member, streams_member
+from support.clusters.engine_matrix import OURS, MatrixCluster, only
+from support.command_runner import CommandResult, run_command
+from support.waiting import wait_until
+
+from logctl.common.errors import LogctlError
+
+Logctl = Callable[..., CommandResult]
+Fresh = Callable[[str], str]
+
+
+def lag(logctl: Logctl, name: str) -> Any:
+    """A pattern, because groups that are listed as empty are read in another way."""
+    [group] = logctl("group", "lag", f"{name}*", "-o", "json").json["groups"]
+    return group
+
+
+def stopped_group(cluster: MatrixCluster, logctl: Logctl, name: str, kind: str) -> None:
+    """Create a topic of one partition, and a group without members that has read it."""
+    logctl("topic", "create", name, "--partitions", "1")
+    logctl("record", "produce", name, stdin=b"read\n")
+    if kind != "classic":
+        with (share_member if kind == "share" else streams_member)(cluster.bootstrap, name, name):
+            pass
+    logctl("group", "reset", name, "--topic", name, "--to-latest", "-y")
+
+
+@only(OURS)
+@pytest.mark.parametrize("kind", ["streams", "share", "classic"])
+def test_new_partitions_are_not_called_read(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, kind: str) -> None:
+    name = fresh("enlarged")
+    stopped_group(cluster, logctl, name, kind)
+    assert lag(logctl, name)["diagnosis"] == "ok"
+    logctl("topic", "alter", name, "--partitions", "3", "-y")
+    logctl("record", "produce", name, "--partition", "2", stdin=b"unread\n" * 500)
+    group = lag(logctl, name)
+    assert (group["diagnosis"], {row["partition"]: row["lag"] for row in group["partitions"]}) == {
+        "streams": ("stopped", {0: 0, 1: 0, 2: 500}),
+        "share": (None, {0: 0, 1: None, 2: None}),
+        "classic": (None, {0: 0, 2: None}),
+    }[kind]
+    assert f"{name}:2" in logctl("group", "lag", name).out
+    if kind != "share":
+        assert logctl("stream", "describe", name, "-o", "json").json["applications"][0]["lag"] == 500
+    if kind == "streams":
+        health = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"][0]
+        assert "group-stopped" in [cause["kind"] for cause in health["causes"]]
+    logctl("group", "delete", name, "-y")
+
+
+@only(OURS)
+def test_a_source_without_offsets_is_not_called_read(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name, source = fresh("unstarted"), fresh("source")
+    with streams_member(cluster.bootstrap, name, source):
+        logctl("topic", "create", source, "--partitions", "1")
+    logctl("record", "produce", source, stdin=b"unread\n")
+    assert [(row["topic"], row["lag"]) for row in lag(logctl, name)["partitions"]] == [(source, None)]
+    logctl("group", "delete", name, "-y")
+
+
+@only(OURS)
+def test_the_advised_commands_allow_another_topology(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name, other = fresh("changed"), fresh("other")
+    stopped_group(cluster, logctl, name, "streams")
+    with pytest.raises(LogctlError), streams_member(cluster.bootstrap, name, other):
+        pass
+    preview = logctl("stream", "reset", name, "--dry-run", "-o", "json")
+    [warning] = [text for text in preview.json["warnings"] if "topology" in text]
+    delete, save, restore = re.findall(r"`logctl (group [^`]+)`", warning)
+    for command in (save, delete, restore):
+        logctl(*shlex.split(command), "-y")
+    logctl("group", "delete", f"{name}-offsets", "-y")
+    with streams_member(cluster.bootstrap, name, other):
+        group = lag(logctl, name)
+    assert group["partitions"][0]["committed"] == 1
+    assert all(command in group["remedy"] for command in (save, delete, restore))
+    logctl("group", "delete", name, "-y")
+
+
+@only(OURS)
+def test_a_colliding_internal_topic_is_named(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("colliding")
+    logctl("topic", "create", name, f"{name}-a.b-changelog", "--partitions", "1")
+    with streams_member(cluster.bootstrap, name, name, f"{name}-a_b-changelog"):
+        wait_until(lambda: lag(logctl, name)["statuses"], "the group's status")
+        [status] = logctl("group", "describe", name, "-o", "json").json["groups"][0]["statuses"]
+    assert status["code"] == "missing-internal-topics"
+    assert f"{name}-a.b-changelog" in status["detail"]
+    logctl("group", "delete", name, "-y")
