@@ -280,6 +280,7 @@ def lag(
     moved or stalled; with 'blocked' or milder, also until each open transaction has ended or blocks the group.
     """
     from logctl.admin.groups.lag_monitor import LagMonitor
+    from logctl.admin.groups.lag_sampling import sample_for, sample_until_judged
 
     limits = alerts(lag, time_lag, fail_on)
     patience_s = None if patience is None else parse_duration_s(patience)
@@ -287,8 +288,6 @@ def lag(
     span_s = None if window is None else parse_duration_s(window)
 
     def look(now: Session) -> View:
-        from logctl.admin.groups.lag_sampling import sample_for, sample_until_judged
-
         if topic and not monitor.looks:
             _check_topics(now, topic)
         if span_s is not None and not monitor.looks:

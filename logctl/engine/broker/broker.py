@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from logctl.engine.broker import dispatch
 from logctl.engine.broker.authorization import FORBIDDEN, Authorization
-from logctl.engine.broker.component import ComponentList
+from logctl.engine.broker.component import Component, ComponentList
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.broker.groups.coordinator import GroupCoordinator
 from logctl.engine.broker.log_levels import LogLevels
@@ -141,9 +141,9 @@ class Broker:
         """Raises UsageError where this node's listeners cannot take these dynamic settings."""
         self._here: dict[Request[Any], Done] = {}
         self.components = ComponentList()
-        for component in (appends, waiting, replicas, self.scrubber, self.cleaner, *self.coordinators, metadata):
+        timed: list[Component] = [appends, waiting, replicas, self.scrubber, self.cleaner, *self.coordinators, metadata]
+        for component in (*timed, AssignmentsManager(self)):
             self.components.add(component)
-        self.components.add(AssignmentsManager(self))
 
     @cached_property
     def verifier(self) -> TransactionVerifier:

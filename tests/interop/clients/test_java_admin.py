@@ -35,7 +35,7 @@ SET_FOR_APACHE = "what Apache Kafka needs to be told in order to run alone, and 
 LIMITS = "a node of ours bounds its connections by default"
 OURS = "what we have and Apache has not"
 REPLICATION = "Apache takes these too, and does not list them"
-FEATURES = "what is not served is neither supported nor finalized"
+APIS = "client telemetry is not served, and logctl has APIs of its own"
 ELR = "for eligible leader replicas, Apache writes a default of min.insync.replicas for the cluster"
 SYNONYMS = "we name the built-in default of every setting, Apache only that of one whose own default is not empty"
 ASSIGNOR = "our assignors run on the thread of the broker"
@@ -70,8 +70,7 @@ DIFFERENCES: dict[str, str] = {
     "describeConfigs ConfigResource(type=BROKER, name='') : * here, {\"min.insync.replicas\": *": ELR,
     "describeConfigs synonyms /min.insync.replicas: *": ELR,
     "describeConfigs synonyms /*: * here, ?? there": SYNONYMS,
-    "describeFeatures /featureMetadata/*": FEATURES,
-    "describeFeatures /nodeApiVersions/*": FEATURES,
+    "describeFeatures /nodeApiVersions/*": APIS,
     "describeMetadataQuorum /quorumInfo/nodes/1/endpoints/*": ONE_LISTENER,
     f"{BROKER}/group.consumer.assignor.offload.enable: *": ASSIGNOR,
     "describeConfigs ConfigResource(type=GROUP, name='some-group') /consumer.assignor.offload.enable: *": ASSIGNOR,

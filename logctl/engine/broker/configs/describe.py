@@ -10,7 +10,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.log_levels import LOGGERS
-from logctl.engine.config.catalogue import broker_settings
 from logctl.engine.controller import group_configs, metrics_configs
 from logctl.engine.controller.config_types import ConfigDefinition, ConfigSource, ConfigType, normal
 from logctl.engine.controller.config_types import ConfigSynonym as Layer
@@ -33,7 +32,6 @@ _RANKED: Final = (
 _SYNONYMS: Final = {names[place]: names[place:] for names in _RANKED for place in range(len(names))}
 """Broker settings that stand in for one another when the first is not given."""
 _UNKNOWN_TYPE: Final = 0
-_STRING: Final = 2
 
 
 class Shown(NamedTuple):
@@ -83,12 +81,12 @@ def of_group(broker: Broker, name: str) -> Iterator[Shown]:
     own = broker.metadata.image.configs.get((ResourceType.GROUP, name), {})
     layers = _topic_configs(broker).layers
     for config in group_configs.CATALOGUE.values():
-        config_layers = _group_layers(config, own, layers)
+        config_layers = _group_layers(broker, config, own, layers)
         if not config.internal or config_layers[0].source is not ConfigSource.DEFAULT:
             yield _line(config, config_layers)
 
 
-def _group_layers(config: ConfigDefinition, own: Mapping[str, str], layers: Layers) -> list[Layer]:
+def _group_layers(broker: Broker, config: ConfigDefinition, own: Mapping[str, str], layers: Layers) -> list[Layer]:
     found = [_own(config, own, ConfigSource.GROUP)] if config.name in own else []
     behind = config.synonyms[0].name if config.synonyms else config.name
     for source, values in zip(
@@ -96,7 +94,7 @@ def _group_layers(config: ConfigDefinition, own: Mapping[str, str], layers: Laye
     ):
         if behind in values:
             found.append(Layer(behind, values[behind], source))
-    default = broker_settings()[behind].default if config.default is None else config.default
+    default = broker.settings.items(behind)[0] if config.default is None else config.default  # the first assignor
     return [*found, Layer(behind, default, ConfigSource.DEFAULT)]
 
 
@@ -125,7 +123,7 @@ def of_logger(broker: Broker, name: str) -> Iterator[Shown]:
     if name != str(broker.node_id):
         raise _of_another_broker(broker, name)
     layers = (Layer(logger, broker.log_levels.level_of(logger), ConfigSource.LOGGER) for logger in LOGGERS)
-    return (Shown(layer.name, [layer], False, False, _STRING, "The logger's level.") for layer in layers)
+    return (Shown(layer.name, [layer], False, False, _UNKNOWN_TYPE, "The logger's level.") for layer in layers)
 
 
 def of_all_brokers(broker: Broker) -> Iterator[Shown]:

@@ -192,19 +192,6 @@ class Heartbeats(EpochGroupRules[ConsumerGroup]):
             raise WireError(errors.FENCED_INSTANCE_ID, message)
         return existing
 
-    def succeed(
-        self, result: CoordinatorResult, group: ConsumerGroup, former: ConsumerGroupMember, member_id: str
-    ) -> ConsumerGroupMember:
-        """A static member comes back under a new member id and takes its old place with all that belongs to it."""
-        target = group.target_of(former.member_id)
-        self.stop_timers(group, former.member_id)
-        group.erase_member(result, former.member_id)
-        member = replace(former, member_id=member_id, epoch=0, previous_epoch=0)
-        group.write_description(result, member)
-        group.write_target(result, member_id, target)
-        group.write_whereabouts(result, member)
-        return group.members[member_id]
-
     # What it says.
 
     def _response(

@@ -100,6 +100,10 @@ class EpochGroup(Generic[MemberType, TargetType]):
     def new_member(self, member_id: str) -> MemberType:
         raise NotImplementedError
 
+    def target_of(self, member_id: str) -> TargetType:
+        """The member's target, which is empty before the first assignment. Only for kinds with static members."""
+        raise NotImplementedError
+
     def target_value(self, target: TargetType) -> Message:
         raise NotImplementedError
 

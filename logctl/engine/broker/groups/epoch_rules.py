@@ -6,13 +6,14 @@ A shard has one instance of a subclass for each kind of group that it has met (`
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from logctl.engine.broker.coordinators.timers import Timer
 from logctl.engine.broker.groups.classic import ClassicGroup
 from logctl.engine.broker.groups.classic_rebalance import ClassicRebalance
-from logctl.engine.broker.groups.epoch_group import EpochGroup
+from logctl.engine.broker.groups.epoch_group import EpochGroup, EpochGroupMember
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
@@ -22,10 +23,11 @@ if TYPE_CHECKING:
     from logctl.engine.controller.image import Image
 
 GroupType = TypeVar("GroupType", bound=EpochGroup[Any, Any])
+Member = TypeVar("Member", bound=EpochGroupMember)
 
 
 class EpochGroupRules(Generic[GroupType]):
-    """A subclass sets `group_type` and provides `fence`."""
+    """A subclass sets `group_type`, sets `max_size_setting` or overrides `max_size`, and provides `fence`."""
 
     group_type: type[GroupType]
     max_size_setting: str
@@ -81,6 +83,18 @@ class EpochGroupRules(Generic[GroupType]):
     def max_size(self) -> int:
         most: int = self._context.settings.node_value(self.max_size_setting)
         return most
+
+    def succeed(self, result: CoordinatorResult, group: GroupType, former: Member, member_id: str) -> Member:
+        """A static member returns under a new member id, and takes over its former assignment and target."""
+        target = group.target_of(former.member_id)
+        self.stop_timers(group, former.member_id)
+        group.erase_member(result, former.member_id)
+        renamed = replace(cast(Any, former), member_id=member_id, epoch=0, previous_epoch=0)
+        group.write_description(result, renamed)
+        group.write_target(result, member_id, target)
+        group.write_whereabouts(result, renamed)
+        member: Member = group.members[member_id]
+        return member
 
     def check_room(self, group: GroupType, member_id: str) -> None:
         most = self.max_size()

@@ -6,19 +6,15 @@ describe hides the whole group.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
-from logctl.engine.broker.coordinators.delayed_reply import Later, answer_when_durable
-from logctl.engine.broker.coordinators.partition import CoordinatorPartition
+from logctl.engine.broker.groups.describing import GroupDescriber
 from logctl.engine.broker.groups.listing import described_partitions
 from logctl.engine.broker.groups.share.feature import require_share_groups
 from logctl.engine.broker.groups.share.group import ShareGroup
 from logctl.engine.broker.groups.share.rules import ShareGroupRules
-from logctl.engine.broker.request import PARKED, Answer, Request
-from logctl.security.acl import AclOperation, AclResource
-from logctl.wire import errors
-from logctl.wire.errors import WireError
+from logctl.engine.broker.request import Answer, Request
 from logctl.wire.messages.share_group_describe import (
     DescribedGroup,
     Member,
@@ -34,36 +30,11 @@ API_KEY = 77
 VERSIONS = (1, 1)
 
 
-def handle(broker: Broker, request: Request[ShareGroupDescribeRequest], now_ms: int) -> Answer:
-    require_share_groups(broker.image)
-    coordinators: list[CoordinatorPartition[Shard]] = []
-    groups = [_group(broker, request, group_id, coordinators) for group_id in request.body.group_ids]
-    answer_when_durable(coordinators, Later(broker, request), ShareGroupDescribeResponse(groups=groups), now_ms)
-    return PARKED
-
-
-def _group(
-    broker: Broker,
-    request: Request[ShareGroupDescribeRequest],
-    group_id: str,
-    coordinators: list[CoordinatorPartition[Shard]],
-) -> DescribedGroup:
-    try:
-        broker.require(request, AclOperation.DESCRIBE, AclResource.GROUP, group_id)
-        if not group_id:
-            raise WireError(errors.INVALID_GROUP_ID)
-        coordinator = broker.groups.coordinator(group_id)
-        coordinators.append(coordinator)
-        group = _described(coordinator.shard.rules(ShareGroupRules).group(group_id), broker.image.topic_names)
-        topics = {topic.topic_name for member in group.members for topic in member.assignment.topic_partitions}
-        if not all(broker.may(request, AclOperation.DESCRIBE, AclResource.TOPIC, name) for name in sorted(topics)):
-            message = "The group reads topics that the client may not describe."
-            raise WireError(errors.TOPIC_AUTHORIZATION_FAILED, message)
-    except WireError as error:
-        return _refused_group(group_id, error)
-    if request.body.include_authorized_operations:
-        group.authorized_operations = broker.operations(request, AclResource.GROUP, group_id)
-    return group
+def _describe(
+    broker: Broker, request: Request[ShareGroupDescribeRequest], shard: Shard, group_id: str
+) -> tuple[DescribedGroup, Iterable[str]]:
+    group = _described(shard.rules(ShareGroupRules).group(group_id), broker.image.topic_names)
+    return group, {topic.topic_name for member in group.members for topic in member.assignment.topic_partitions}
 
 
 def _described(group: ShareGroup, names: Mapping[bytes, str]) -> DescribedGroup:
@@ -88,10 +59,10 @@ def _described(group: ShareGroup, names: Mapping[bytes, str]) -> DescribedGroup:
     )
 
 
-def _refused_group(group_id: str, error: WireError) -> DescribedGroup:
-    return DescribedGroup(error_code=error.code, error_message=error.message, group_id=group_id)
+_DESCRIBER = GroupDescriber(ShareGroupDescribeResponse, DescribedGroup, _describe)
+refused = _DESCRIBER.refused
 
 
-def refused(request: Request[ShareGroupDescribeRequest], error: WireError) -> ShareGroupDescribeResponse:
-    """The whole request was refused: every group says so."""
-    return ShareGroupDescribeResponse(groups=[_refused_group(name, error) for name in request.body.group_ids])
+def handle(broker: Broker, request: Request[ShareGroupDescribeRequest], now_ms: int) -> Answer:
+    require_share_groups(broker.image)
+    return _DESCRIBER.handle(broker, request, now_ms)

@@ -80,6 +80,7 @@ def test_a_level_hides_the_kinds_below_it_but_never_its_own_change() -> None:
 
 def test_every_kind_that_the_engine_writes_has_a_logger() -> None:
     files = (path for path in Path(logctl.engine.__file__).parent.rglob("*.py") if "simulation" not in path.parts)
-    first_argument = re.compile(r'(?:log_event\(|log_event, |CoordinatorTopic\(\s*\w+,)\s*"([^"]+)"[,)]')
+    first_argument = re.compile(r'(?:log_event\(|log_event, )\s*"([^"]+)"[,)]')
     kinds = {kind for path in files for kind in first_argument.findall(path.read_text())}
     assert kinds - set(LOGGERS) == {"request", "authorization", "failed"}
+    assert {"groups", "transactions"} < set(LOGGERS), "the coordinators log under the name of their content"

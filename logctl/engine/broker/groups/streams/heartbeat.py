@@ -145,7 +145,7 @@ class StreamsRules(EpochGroupRules[StreamsGroup]):
             self._start_initial_delay(result, group)
         before = reading.member
         if request.member_epoch == 0 and request.instance_id in group.static:
-            before = self._succeed(result, group, before, request.member_id)
+            before = self.succeed(result, group, before, request.member_id)
         if reading.metadata != before.metadata:
             group.write_description(result, before.with_description(reading.metadata))
         group.task_offsets[before.member_id] = reading.task_offsets
@@ -156,19 +156,6 @@ class StreamsRules(EpochGroupRules[StreamsGroup]):
         if request.shutdown_application and group.shutdown_requester is None:
             group.shutdown_requester = member.member_id
         return self._response(group, request, reading.owned, before, member)
-
-    def _succeed(
-        self, result: CoordinatorResult, group: StreamsGroup, former: StreamsGroupMember, member_id: str
-    ) -> StreamsGroupMember:
-        """A static member returns under a new member id, and takes over the tasks and the target that it left."""
-        target = group.target_of(former.member_id)
-        self.stop_timers(group, former.member_id)
-        group.erase_member(result, former.member_id)
-        member = replace(former, member_id=member_id, epoch=0, previous_epoch=0)
-        group.write_description(result, member)
-        group.write_target(result, member_id, target)
-        group.write_whereabouts(result, member)
-        return member
 
     def _refresh(self, result: CoordinatorResult, group: StreamsGroup, reading: _Reading, member_changed: bool) -> None:
         """Store the topology, and raise the group epoch if anything has changed that the assignment rests on."""
