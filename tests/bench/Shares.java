@@ -67,7 +67,9 @@ public final class Shares {
             this.records = records;
             step = new CyclicBarrier(members + 1);
             for (int number = 0; number < members; number++) {
-                threads.add(new Thread(() -> work(Map.of("bootstrap.servers", address, "group.id", group), topic)));
+                Map<String, Object> settings = Map.of(
+                        "bootstrap.servers", address, "group.id", group, "fetch.max.bytes", Integer.getInteger("fetch.bytes"));
+                threads.add(new Thread(() -> work(settings, topic)));
             }
             threads.forEach(Thread::start);
             meet();

@@ -98,10 +98,12 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--warm-up", type=float, default=20.0, help="seconds of reading on each broker")
     parser.add_argument("--members", type=int, default=8)
+    parser.add_argument("--fetch-bytes", type=int, default=50 << 20, help="fetch.max.bytes; the default is Java's")
     parser.add_argument("--brokers", default=",".join(BROKERS), type=lambda text: text.split(","))
     options = parser.parse_args()
     jars = os.pathsep.join([classpath(), str(compile_java([HERE / "Shares.java"]))])
-    command = [str(apache.java()), "-Xmx1g", "-XX:+UseParallelGC", "-cp", jars, "Shares"]
+    command = [str(apache.java()), "-Xmx1g", "-XX:+UseParallelGC", f"-Dfetch.bytes={options.fetch_bytes}"]
+    command += ["-cp", jars, "Shares"]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
     with ExitStack() as running:
         scratch = Path(running.enter_context(tempfile.TemporaryDirectory(prefix="logctl-bench-")))
