@@ -264,9 +264,9 @@ def lag(
 
     Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
     Records after an open transaction are counted separately. A partition without a committed offset shows '-' and is
-    left out of the total; but in a topic that a streams group has begun to read, all its records count. Rates, the time
-    to catch up, and verdicts such as 'stalled' need several samples: use --for or --watch.
-    Replaces kafka-consumer-groups --describe.
+    left out of the total, unless a streams group has begun to read the topic, or a stopped share group is set to start
+    at the earliest offset. Rates, the time to catch up, and verdicts such as 'stalled' need several samples: use --for
+    or --watch. Replaces kafka-consumer-groups --describe.
 
     For a share group, COMMITTED is the start offset and the lag counts unfinished records. logctl nodes also report how
     many are waiting, in flight and redelivered, and the record at the front of the window. The lag includes aborted
@@ -366,11 +366,13 @@ def peek_(
 ) -> View:
     """Show the records that a group will read next, in each partition where it lags.
 
-    With --topic, partitions without lag are shown too. The command neither joins the group nor commits offsets.
+    With --topic, partitions without lag are shown too. Partitions with records in which the group has no offset are
+    named in a warning. The command neither joins the group nor commits offsets.
     """
     from logctl.admin.groups.peek import peek
     from logctl.admin.groups.reset import parse_scope
     from logctl.admin.topics.dashed_names import partition_words
+    from logctl.admin.wording import listed
 
     names = [*dict.fromkeys([group, *named] if group else named)]
     if not names:
@@ -378,9 +380,16 @@ def peek_(
     if len(names) > 1:
         raise UsageError(f"group peek takes one group, but {len(names)} were named")
     scope = parse_scope(partition_words(session, topic))
-    found = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
+    found, unstarted = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
     view = PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
-    return view._replace(empty=f"group {names[0]} has no unread records after its committed offsets")
+    if not unstarted:
+        return view._replace(empty=f"group {names[0]} has no unread records after its committed offsets")
+    places = listed(f"{entry.topic}:{entry.partition}" for entry in unstarted)
+    session.front_end.warn(
+        f"group {names[0]} has no offset in {places}; the records there may be unread, and are not shown: "
+        "read them with `logctl record consume TOPIC --partition NUMBER --from beginning`"
+    )
+    return view._replace(empty=f"group {names[0]} has no record to show in the other partitions")
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -42,11 +42,14 @@ class BacklogReader:
         groups: list[GroupLag] = self._monitor.look(cluster, deadline, False, commit_times=True).groups
         lagging = [group for group in groups if group.total or group.group.kind == SHARE]
         backlogs = [backlog for backlog in map(self._backlog, lagging) if backlog.partitions]
-        shares = [group.group.name for group in groups if group.group.kind == SHARE]
+        shares = {group.group.name: group for group in groups if group.group.kind == SHARE}
         return GroupReadings(
             self._with_ages(cluster, backlogs, {group.group.name: group for group in lagging}, deadline),
             list(filter(_is_unassigned, groups)),
-            dead_letter_topics(cluster, shares, deadline),
+            {
+                name: topic.for_reader_of({entry.topic for entry in shares[name].partitions})
+                for name, topic in dead_letter_topics(cluster, shares, deadline).items()
+            },
         )
 
     def _backlog(self, group: GroupLag) -> Backlog:
@@ -81,7 +84,8 @@ class BacklogReader:
         aged = []
         for entry, verdict in backlog.partitions:
             oldest_ms, offset = self._records.get(_position(entry), (None, None))
-            has_records = _position(entry) not in read_all and (offset is not None or (entry.lag or 0) > _MARKERS)
+            is_certain = offset is not None or entry.committed is None or (entry.lag or 0) > _MARKERS
+            has_records = _position(entry) not in read_all and is_certain
             if has_records or verdict.word == "redelivering":
                 aged.append((entry._replace(oldest_ms=oldest_ms, oldest_offset=offset), verdict))
         return tuple(aged)

@@ -63,13 +63,20 @@ def _dead_letters(group: str, topic: DeadLetterTopic) -> Cause:
     elif topic.fault == "not-enabled":
         remedies = [change_remedy("enable the dead-letter topic", "config set", topic=[topic.name], settings=enabled)]
     detail, hint = topic.explained()
+    title = "cannot write dead letters"
+    effect = "rejected records, and records at the delivery limit, are archived without a dead letter"
+    if topic.fault == "read-by-group":
+        title, effect = (
+            "reads its own dead letters",
+            "each dead letter is a new record, which may fail again without end",
+        )
     return cause(
         "group-dead-letters",
         "warning",
         f"group {group}",
-        f"Group {group} cannot write dead letters",
+        f"Group {group} {title}",
         detail,
         hint=hint,
-        effects=["rejected records, and records at the delivery limit, are archived without a dead letter"],
+        effects=[effect],
         remedies=remedies,
     )

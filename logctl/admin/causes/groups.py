@@ -33,7 +33,7 @@ _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
     "group-window-full": "have a full window",
     "group-not-ready": "are not ready",
-    "group-dead-letters": "cannot write dead letters",
+    "group-dead-letters": "have an unfit dead-letter topic",
     "group-redelivering": "get many records again",
     "group-stopped": "have no members",
     "group-losing-records": "lose unread records",

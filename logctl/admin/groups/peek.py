@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag import PartitionLag, lag_of_groups
+from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
 from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -37,8 +38,9 @@ def peek(
     scope: tuple[tuple[str, tuple[int, ...] | None], ...] = (),
     before: int = 1,
     after: int = 1,
-) -> FoundGroups:
-    """`groups` of the answer are Peeked: the partitions with unread records, or those of `scope`, lagging or not.
+) -> tuple[FoundGroups, list[PartitionLag]]:
+    """Return the partitions with unread records, or those of `scope`, lagging or not, as Peeked in `groups`; and the
+    partitions that are left out because the group has no offset there, although they may hold records.
 
     Raises UsageError for counts that make no sense, and OperationFailed when there is no such group.
     """
@@ -48,11 +50,10 @@ def peek(
             f"give --before and --after record counts of 0 or more that add up to at most {MOST}",
         )
     found = lag_of_groups(cluster, GroupSelection((group,)), deadline, times=False)
+    found = with_whole_topics(cluster, found, deadline)
+    partitions = [entry for lag in found.groups for entry in lag.partitions if not scope or _is_in(entry, scope)]
     entries = [
-        entry
-        for lag in found.groups
-        for entry in lag.partitions
-        if entry.committed is not None and entry.end is not None and _meant(entry, scope)
+        entry for entry in partitions if entry.committed is not None and entry.end is not None and (scope or entry.lag)
     ]
     failures = dict(found.failures)
     unread = _read(cluster, {_place(one): _unread(one, after) for one in entries}, failures, deadline)
@@ -60,7 +61,8 @@ def peek(
     peeked = [
         Peeked(group, one, _last(read.get(_place(one), ()), before), unread.get(_place(one), ())) for one in entries
     ]
-    return FoundGroups([one for one in peeked if one.unread or scope], failures, found.cluster_id)
+    shown = FoundGroups([one for one in peeked if one.unread or scope], failures, found.cluster_id)
+    return shown, list(filter(is_unstarted, partitions))
 
 
 def records_between(cluster: Cluster, spans: Iterable[tuple[TopicPartition, int, int]], deadline: Deadline) -> int:
@@ -79,9 +81,7 @@ def _place(entry: PartitionLag) -> TopicPartition:
     return entry.topic, entry.partition
 
 
-def _meant(entry: PartitionLag, scope: tuple[tuple[str, tuple[int, ...] | None], ...]) -> bool:
-    if not scope:
-        return bool(entry.lag)
+def _is_in(entry: PartitionLag, scope: tuple[tuple[str, tuple[int, ...] | None], ...]) -> bool:
     return any(entry.topic == topic and (numbers is None or entry.partition in numbers) for topic, numbers in scope)
 
 

@@ -6,6 +6,7 @@ Records of a queue finish in any order, so the start offset alone says little: i
 Progress is the number of finished records, which is the end offset minus the lag. The first rule that fits decides.
 
     ok              the group has no start offset, and the partition holds nothing
+    stopped         the group has no start offset, and the records count as lag (see `whole_topics`)
     (none)          the group has no start offset, or the end is unknown
     out-of-range    the start offset lies beyond the partition's end
     unsubscribed    records are unfinished, and the members subscribe to other topics only
@@ -115,7 +116,7 @@ def judge_share(
         reason = f"the start offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"
         return LagVerdict("out-of-range", reason)
     if not samples:
-        return _without_lag(entry)
+        return _without_samples(entry)
     last, recent = samples[-1], _before(samples, RECENT_S)
     finish_rate = produce_rate = None
     if span_s := last.at_s - recent.at_s:
@@ -140,11 +141,13 @@ def judge_share(
 _Judgement = tuple[Word | None, str]
 
 
-def _without_lag(entry: PartitionLag) -> LagVerdict:
+def _without_samples(entry: PartitionLag) -> LagVerdict:
     if entry.log_end is None:
         return LagVerdict(None, "the partition's end offset is unknown")
     if entry.log_end == entry.start:
         return LagVerdict("ok", "the partition has no records to read")
+    if judgement := _regardless_of_progress(entry, set()):
+        return LagVerdict(*judgement, never=True)
     records = counted(entry.log_end - (entry.start or 0), "record")
     return LagVerdict(
         None,

@@ -4,24 +4,31 @@ A group's topics are those of its offsets and assignments, and the inputs of a s
 streams groups read whole topics, so they get every partition. Other consumers may assign single partitions to
 themselves, so their groups get only the partitions that may hold records.
 
-The lag of a partition without an offset is unknown, with one exception: where a streams group has committed in other
-partitions of the topic, all records count, because Kafka Streams by default begins at the first offset.
+The lag of a partition without an offset is unknown, with two exceptions in which all records count: a streams group has
+committed in other partitions of the topic, because Kafka Streams by default begins at the first offset; or a share
+group without members is set to begin there.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable
+from contextlib import suppress
+from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import input_topics
+from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS
 from logctl.client.admin.groups import describe
 from logctl.client.admin.partition_offsets import Edges, edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+
+_START_SETTING: Final = "share.auto.offset.reset"
 
 
 def with_whole_topics(
@@ -44,6 +51,7 @@ def with_whole_topics(
         ends = edges(cluster, wanted, deadline)
         found.failures.update(ends.failures)
         lags = [_with_rows(lag, places, ends) for lag, places in zip(lags, absent, strict=True)]
+    lags = _with_waiting_counted(cluster, lags, deadline)
     return found._replace(groups=[with_unread_counted(lag) if lag.group.kind == STREAMS else lag for lag in lags])
 
 
@@ -58,6 +66,33 @@ def with_unread_counted(lag: GroupLag) -> GroupLag:
         for entry in lag.partitions
     )
     return lag._replace(partitions=tuple(rows))
+
+
+def is_unstarted(entry: PartitionLag) -> bool:
+    """Return whether the group has no offset in a partition that may hold records."""
+    return entry.committed is None and (entry.log_end is None or entry.log_end != entry.start)
+
+
+def _with_waiting_counted(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
+    """Count the records of partitions without a start offset, in the share groups without members that will begin at
+    the first offset. Costs one request if a share group without members has such records."""
+    stopped = [lag for lag in lags if lag.group.kind == SHARE and not lag.group.members]
+    names = [lag.group.name for lag in stopped if any(map(is_unstarted, lag.partitions))]
+    starts: dict[str, str] = {}
+    with suppress(LogctlError):
+        starts = group_values(cluster, names, _START_SETTING, deadline)
+    return [
+        lag._replace(partitions=tuple(map(_all_waiting, lag.partitions)))
+        if starts.get(lag.group.name, "").lower() == "earliest"
+        else lag
+        for lag in lags
+    ]
+
+
+def _all_waiting(entry: PartitionLag) -> PartitionLag:
+    if entry.committed is not None or entry.start is None or entry.log_end is None:
+        return entry
+    return entry._replace(reported=max(0, entry.log_end - entry.start))
 
 
 def _with_topologies(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:

@@ -16,10 +16,11 @@ ForShareGroup = Annotated[
         "--share-group",
         metavar="GROUP",
         help="Read as a member of this share group, until no record is available. Each record goes to one member, and "
-        "is accepted once it is written to the output. A pipe gets one record at a time, which is accepted once it is "
-        "read, also if the reader only reads ahead, as cat does in `| cat | head`. To take a number of jobs, use -n: "
-        "a pipe that closes early uses a delivery of the records that were acquired for it. A new group starts at the "
-        "end of the topic, unless its setting share.auto.offset.reset is earliest.",
+        "is accepted once it is written to the output. A pipe or Unix socket gets one record at a time, which is "
+        "accepted once it is read, also if the reader only reads ahead, as cat does in `| cat | head`. To take a "
+        "number of jobs, use -n: a pipe that closes early uses a delivery of the records that were acquired for it, "
+        "which is one record if the reader is slow. A new group starts at the end of the topic, unless its setting "
+        "share.auto.offset.reset is earliest.",
     ),
 ]
 Release = Annotated[

@@ -1,7 +1,8 @@
 """Prints records as a member of a share group, and acknowledges each record once it has arrived in the output.
 
-The number of records in a fetch follows the speed of the output, from a single record upwards. A slow worker therefore
-holds few records that other members could handle, and an early end uses up few deliveries.
+The number of records in a fetch follows the speed of the output, and is 1 while the output is slow. A slow worker
+therefore holds no record that other members could handle, and an early end uses up one delivery. An idle reader takes
+its first record at once, however slow it is, so a fetch asks for at most what the output has just taken quickly.
 
 A released record comes again at once. A run that releases and does not wait for records therefore keeps its locks, and
 releases by closing its sessions: it uses one delivery of each record, not all.
@@ -16,6 +17,7 @@ from contextlib import suppress
 from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.groups.dead_letters import TOPIC_SETTING, dead_letter_topics
 from logctl.admin.records.text import CountedRecord, Undecodable
 from logctl.admin.wording import counted
 from logctl.cli.record.confirmed_output import ConfirmedOutput
@@ -51,6 +53,8 @@ RecordText = Callable[[LockedRecord], bytes | None]
 _MOST_RECORDS: Final = 500
 _FETCH_WORTH_S: Final = 0.5
 """A fetch asks for what the output takes in this time. Records wait no longer for their acknowledgement."""
+_SLOW_RECORD_S: Final = 0.02
+"""An output is slow if it takes longer than this for a record."""
 _LINGER_S: Final = 2.0
 """How long a read without --follow waits for unfinished records. A leader that loads a group's state has none."""
 _START_SETTING: Final = "share.auto.offset.reset"
@@ -74,6 +78,19 @@ class ShareChoice(NamedTuple):
     def outcome(self) -> ShareOutcome:
         """Of the records that were written."""
         return ShareOutcome.RELEASE if self.releases else ShareOutcome.REJECT if self.rejects else ShareOutcome.ACCEPT
+
+
+class FetchSize:
+    """The number of records to ask for. See the module's text."""
+
+    def __init__(self) -> None:
+        self.records = 1
+        self._quick_records = 0
+
+    def note_output(self, count: int, duration_s: float) -> None:
+        record_s = max(duration_s / count, 1e-9)
+        self._quick_records = 0 if record_s > _SLOW_RECORD_S else self._quick_records + count
+        self.records = max(1, min(self._quick_records, int(_FETCH_WORTH_S / record_s), _MOST_RECORDS))
 
 
 class ShareReading:
@@ -113,6 +130,11 @@ class ShareReading:
         check_allowed(session, "group.read", f"read topics as a member of share group {consumer.group}")
         self._partitions = consumer.check(session.deadline)
         notes = self._start_notes()
+        if self._output.is_unconfirmed:
+            notes.append(
+                f"stdout is a socket that does not report what was read: records count as "
+                f"{_OUTCOME_WORDS[self._outcome]} once they are written, even if the reader never gets them"
+            )
         self._output.add(head)
         with self.interrupts:
             while self._output.is_busy and not self.interrupts.pending:
@@ -151,16 +173,17 @@ class ShareReading:
 
     def _read(self, text_of: RecordText) -> None:
         consumer, at_most = self._consumer, self._options.at_most
-        size, quiet_since_s, assigned_s = 1, time.monotonic(), time.monotonic()
+        size, quiet_since_s, assigned_s = FetchSize(), time.monotonic(), time.monotonic()
         while not self.interrupts.pending and self.handled != at_most:
             self._output.check_reader()
             left = None if at_most is None else at_most - self.handled
-            records = consumer.poll(min(size, left or size))[:left]
+            records = consumer.poll(min(size.records, left or size.records))[:left]
             began_s = time.monotonic()
             if records:
                 self._write(records, text_of)
-                fitting = int(len(records) * _FETCH_WORTH_S / max(time.monotonic() - began_s, 1e-6))
-                size = max(1, min(fitting, 2 * size, _MOST_RECORDS))
+                size.note_output(len(records), time.monotonic() - began_s)
+            elif consumer.empty_rounds:
+                size = FetchSize()
             if consumer.assignment:
                 assigned_s = time.monotonic()
             elif began_s - assigned_s > self._session.timeout_s:
@@ -244,21 +267,41 @@ class ShareReading:
 
     def _explain_early_end(self, cause: str) -> None:
         """Say what became of the acquired records. Closing the consumer releases the waiting records."""
-        counts = self._outcomes + Counter({ShareOutcome.RELEASE: len(self._waiting)})
+        limit = self._setting(_LIMIT_SETTING) if self._waiting else None
+        exhausted = [locked for locked in self._waiting if limit and locked.delivery_count >= int(limit)]
+        returning = [locked for locked in self._waiting if not limit or locked.delivery_count < int(limit)]
+        counts = self._outcomes + Counter({ShareOutcome.RELEASE: len(returning)})
         totals = [
             f"{counted(counts[outcome], 'record')} {word}"
             for outcome, word in _OUTCOME_WORDS.items()
             if counts[outcome] or outcome is self._outcome
         ]
+        if exhausted:
+            totals.append(f"{counted(len(exhausted), 'record')} at the delivery limit")
         output.note(f"{cause}: {', '.join(totals)}")
-        if self._waiting:
-            used, limit = max(locked.delivery_count for locked in self._waiting), self._setting(_LIMIT_SETTING)
-            output.note(
-                f"each released record has used a delivery (the most used: {used}{f' of {limit}' if limit else ''}); "
-                "after its last delivery a record does not come again, and goes to the group's dead-letter queue, "
-                "if it has one"
+        if exhausted:
+            self._session.front_end.warn(
+                f"unread after delivery {limit} of {limit}, and {self._exhausted_fate()}: {_places_text(exhausted)}"
             )
+        if returning:
+            used = max(locked.delivery_count for locked in returning)
+            fate = "comes again" if limit else f"comes again unless that was its last by {_LIMIT_SETTING}"
+            output.note(
+                f"each released record has used a delivery (the most used: {used}{f' of {limit}' if limit else ''}), "
+                f"and {fate}: {_places_text(returning)}"
+            )
+        if self._waiting:
             output.note("hint: -n acquires only that number of records")
+
+    def _exhausted_fate(self) -> str:
+        """Return what the group does with a record that is released at its delivery limit."""
+        session, group = self._session, self._consumer.group
+        if not (topic := self._setting(TOPIC_SETTING)):
+            return "archived, so never delivered again"
+        checked = dead_letter_topics(session.cluster, [group], Deadline(session.timeout_s)).get(group)
+        if checked and checked.fault:
+            return f"archived without a dead letter, because {checked.explained()[0]}"
+        return f"passed to dead-letter topic {topic}"
 
     # -- where the group stands ----------------------------------------------------------------------------------------
 
@@ -302,6 +345,21 @@ class ShareReading:
             f"hint: to skip no record, stop the members and run `{reset}`; before a group's first read, "
             f"`logctl config set --group GROUP {_START_SETTING}=earliest` does the same",
         ]
+
+
+def _places_text(records: Sequence[LockedRecord]) -> str:
+    """Return 'jobs:0 offsets 3-5, 9; jobs:1 offset 2'."""
+    runs: dict[TopicPartition, list[list[int]]] = {}
+    for partition, offset in sorted((locked.partition, locked.record.offset) for locked in records):
+        if (of_partition := runs.setdefault(partition, [])) and of_partition[-1][-1] == offset - 1:
+            of_partition[-1].append(offset)
+        else:
+            of_partition.append([offset])
+    return "; ".join(
+        f"{topic}:{number} offset{'s' * (sum(map(len, of_partition)) > 1)} "
+        + ", ".join(f"{run[0]}-{run[-1]}" if run[1:] else str(run[0]) for run in of_partition)
+        for (topic, number), of_partition in runs.items()
+    )
 
 
 def _records_text(failed: FailedAcknowledgement) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import select
 import signal
+import socket
 import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -15,6 +16,8 @@ import pytest
 from support.clusters.engines import started
 from support.clusters.share_settings import ONE_STATE_REPLICA, QUICK_SHARES
 from support.fixtures.cli import CommandResult, Logctl, command, environment, lines, make_topic, run_in_process
+
+from logctl.cli.record.share_reading import FetchSize
 
 OPEN_UNLESS_DENIED = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -166,6 +169,50 @@ def test_a_reader_that_takes_all_that_the_pipe_holds_gets_one_record_at_a_time(q
     assert [entry[0] for entry in queue.take(4)] == list("efgh")
 
 
+@pytest.mark.parametrize("taken", ["a", "abc"])
+def test_a_unix_socket_accepts_only_what_was_read(queue: Queue, spawn: Spawn, taken: str) -> None:
+    queue.add("abcdef")
+    writer, reader = socket.socketpair()
+    with writer, reader:
+        process = spawn(*queue.words, "--follow", stdout=writer)
+        reader.settimeout(60)
+        assert [reader.recv(4096) for _ in taken] == [f"{value}\n".encode() for value in taken]
+        assert reader.recv(1, socket.MSG_PEEK)
+    notes = process.communicate(timeout=60)[1]
+    assert (process.returncode, b"socket" in notes) == (0, False)
+    assert taken + "".join(entry[0] for entry in queue.take(6 - len(taken))) == "abcdef"
+
+
+def test_a_tcp_socket_is_said_to_accept_what_is_written(queue: Queue, spawn: Spawn) -> None:
+    queue.add("a")
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as writer:
+        notes = spawn(*queue.words, "-n", "1", "--follow", stdout=writer).communicate(timeout=60)[1]
+    assert b"accepted once they are written" in notes
+
+
+def test_a_fetch_grows_only_while_the_output_is_quick() -> None:
+    size, sizes = FetchSize(), []
+    for record_s in (0, 0.3, 0.1, 0, 0, 0, 0, 0.05):
+        size.note_output(size.records, size.records * record_s)
+        sizes.append(size.records)
+    assert sizes == [1, 1, 1, 1, 2, 4, 8, 1]
+
+
+def test_a_record_that_was_unread_at_its_delivery_limit_is_named(logctl: Logctl, name: str, spawn: Spawn) -> None:
+    queue = Queue(logctl, name, "share.delivery.count.limit=2")
+    queue.add("ab")
+    assert queue.take(1, "--release") == ["a:1"]
+    process = spawn(*queue.words, "--follow")
+    assert process.stdout is not None
+    assert process.stderr is not None
+    wait_for_output(process)
+    process.stdout.close()
+    notes = process.stderr.read().decode()
+    assert all(words in notes for words in ("1 record at the delivery limit", "archived", f"{name}:0 offset 0"))
+    assert "released" not in notes
+    assert queue.take(1) == ["b:1"]
+
+
 def test_a_pipe_that_is_never_read_reports_the_used_delivery(queue: Queue, spawn: Spawn) -> None:
     queue.add("a")
     process = spawn(*queue.words, "--follow")
@@ -174,7 +221,7 @@ def test_a_pipe_that_is_never_read_reports_the_used_delivery(queue: Queue, spawn
     wait_for_output(process)
     process.stdout.close()
     notes = process.stderr.read().decode()
-    assert all(words in notes for words in ("0 records accepted", "1 record released", "1 of 5", "dead-letter"))
+    assert all(words in notes for words in ("0 records accepted", "1 record released", "1 of 5", ":0 offset 0"))
     assert queue.take(1) == ["a:2"]
 
 

@@ -50,11 +50,19 @@ def test_new_partitions_are_not_called_read(cluster: MatrixCluster, logctl: Logc
         "classic": (None, {0: 0, 2: None}),
     }[kind]
     assert f"{name}:2" in logctl("group", "lag", name).out
-    if kind != "share":
+    peeked = logctl("group", "peek", name)
+    assert (f"{name}:2" in peeked.err, f"{name}:1" in peeked.err) == (True, False)
+    assert "no unread" not in peeked.out + peeked.err
+    assert f"{name}:2" not in logctl("group", "peek", name, "--topic", f"{name}:0").err
+    if kind == "share":
+        logctl("config", "set", "--group", name, "share.auto.offset.reset=earliest", "-y")
+        [group] = logctl("group", "lag", name, "--fail-on", "warning", "-o", "json", code=1).json["groups"]
+        assert (group["diagnosis"], group["total_lag"]) == ("stopped", 500)
+    else:
         assert logctl("stream", "describe", name, "-o", "json").json["applications"][0]["lag"] == 500
-    if kind == "streams":
+    if kind != "classic":
         health = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"][0]
-        assert "group-stopped" in [cause["kind"] for cause in health["causes"]]
+        assert "group-stopped" in [cause["kind"] for cause in health["causes"] if cause["subject"] == f"group {name}"]
     logctl("group", "delete", name, "-y")
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -39,6 +40,13 @@ def causes(cluster: MatrixCluster, name: str) -> dict[str, Any]:
     """The exit code depends on what other tests have left in the cluster."""
     found = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"][0]["causes"]
     return {cause["kind"]: cause for cause in found if cause["subject"] == f"group {name}"}
+
+
+def dead_letter_faults(logctl: Logctl, name: str, *words: str) -> list[str]:
+    """Return the faults of the group's dead-letter topic that the preview of a command names."""
+    entries = logctl(*words, "--dry-run", "-o", "json").json.get("consequences", [])
+    dropped = [entry["fields"] for entry in entries if entry["kind"] == "dead-letters-dropped"]
+    return [fields["fault"] for fields in dropped if name in fields["groups"]]
 
 
 def metrics(logctl: Logctl, name: str) -> Scrape:
@@ -122,12 +130,7 @@ def test_changes_that_break_dead_letters_warn(
 ) -> None:
     name = fresh("workers")
     topic, enable, setting = f"dlq.{name}", "errors.deadletterqueue.group.enable", "errors.deadletterqueue.topic.name"
-
-    def faults(*words: str) -> list[str]:
-        entries = logctl(*words, "--dry-run", "-o", "json").json.get("consequences", [])
-        dropped = [entry["fields"] for entry in entries if entry["kind"] == "dead-letters-dropped"]
-        return [fields["fault"] for fields in dropped if name in fields["groups"]]
-
+    faults = partial(dead_letter_faults, logctl, name)
     naming = "config", "set", "--group", name, f"{setting}={topic}"
     assert faults(*naming) == ["missing"]
     assert faults(*naming[:-1], f"{setting}=other") == ["wrong-prefix"]
@@ -152,6 +155,31 @@ def test_changes_that_break_dead_letters_warn(
     assert "settings of groups are not exported" in logctl("state", "export").err
     logctl("config", "unset", "--group", name, setting, "-y")
     assert faults("topic", "delete", topic) == []
+
+
+@ONE_NODE
+def test_dead_letter_topics_that_are_compacted_or_read_by_the_group_warn(
+    cluster: MatrixCluster, logctl: Logctl, fresh: Fresh
+) -> None:
+    name = fresh("workers")
+    topic, copy = f"dlq.{name}", "errors.deadletterqueue.copy.record.enable"
+    of_group, of_topic = ("config", "set", "--group", name), ("config", "set", "--topic", topic)
+    naming = *of_group, f"errors.deadletterqueue.topic.name={topic}"
+    logctl("topic", "create", topic, "--partitions", "1", "--config", "errors.deadletterqueue.group.enable=true")
+    logctl(*naming, "-y")
+    assert dead_letter_faults(logctl, name, *of_topic, "cleanup.policy=compact,delete") == ["compacted"]
+    logctl("config", "unset", "--group", name, "errors.deadletterqueue.topic.name", "-y")
+    logctl(*of_topic, "cleanup.policy=compact", "-y")
+    assert dead_letter_faults(logctl, name, *naming) == ["compacted"]
+    assert dead_letter_faults(logctl, name, *naming, f"{copy}=true") == []
+    with share_worker(cluster.bootstrap, name, topic):
+        assert dead_letter_faults(logctl, name, *naming, f"{copy}=true") == ["read-by-group"]
+        logctl(*naming, "-y")
+        assert "compacted" in causes(cluster, name)["group-dead-letters"]["detail"]
+        logctl(*of_group, f"{copy}=true", "-y")
+        assert "group itself" in causes(cluster, name)["group-dead-letters"]["detail"]
+    assert dead_letter_faults(logctl, name, "config", "unset", "--group", name, copy) == ["compacted"]
+    logctl("group", "delete", name, "-y")
 
 
 @ONE_NODE
