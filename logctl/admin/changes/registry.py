@@ -49,11 +49,11 @@ Restrictions = tuple[str | tuple[str, ...], ...]
 _Entry = TypeVar("_Entry", bound="CatalogueEntry")
 
 _CATALOGUE: Final = "logctl.admin.catalogue"
-_LISTED_FIRST: Final = (
+KAFKA_NOUNS: Final = (
     "topic", "partition", "reassign", "logdir", "compact", "group", "stream", "config", "acl", "quota", "user",
     "token", "txn", "cluster", "node", "state",
 )  # fmt: skip
-"""The order in which front ends list nouns; other nouns follow by name."""
+"""The nouns of every Kafka cluster, in the order in which front ends list them; other nouns follow by name."""
 
 
 class CatalogueEntry:
@@ -190,11 +190,11 @@ def nouns() -> tuple[str, ...]:
 
     modules = [module.name for module in iter_modules(import_module(_CATALOGUE).__path__) if module.name.isalpha()]
     declared = [word for word, command in service_commands().items() if command.catalogue]
-    return tuple(dict.fromkeys([*_LISTED_FIRST, *sorted(modules + declared)]))
+    return tuple(dict.fromkeys([*KAFKA_NOUNS, *sorted(modules + declared)]))
 
 
 def is_noun(word: str) -> bool:
-    return word in _LISTED_FIRST or (word.isalpha() and word in nouns())
+    return word in KAFKA_NOUNS or (word.isalpha() and word in nouns())
 
 
 def module_of(noun: str) -> ModuleType:
