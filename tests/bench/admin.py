@@ -1,12 +1,14 @@
 """What short commands cost, and what large clusters do to them: the table of the operator's suite.
 
-    .venv/bin/python tests/bench/admin.py [--rounds 15] [--no-large]
+    .venv/bin/python tests/bench/admin.py [--rounds 5] [--rows list,short,scripts,large]
 
-Against a local node of ours, each in a process of its own and in turns: `logctl`, Apache's kafka-topics (JVM flags as
-its script gives them), kafka-python's admin command and kcat; then ten calls of Apache's scripts, by `logctl apache`
-and by the class behind the script. Shown are medians of CPU and wall time, the peak of
-memory, and the ratios in this one run. Then the large clusters of admin_topics.py and admin_lag.py. Each goal is
-printed as met or missed; nothing is asserted. The machine should be quiet.
+Against a local node of ours, each in a process of its own and in alternating order. `list`: `logctl topic list` beside
+Apache's kafka-topics (JVM flags as its script gives them), kafka-python's admin command and kcat. `short`: help and
+completion. `scripts`: ten calls of Apache's scripts, by `logctl apache` and by the class behind the script; each call
+starts a JVM, so these have one round. `large`: the clusters of admin_topics.py and admin_lag.py, in one round too.
+
+Each part prints its table when it ends: medians of CPU and wall time, the peak of memory, and the ratios in this one
+run. Each goal is printed as met or missed; nothing is asserted. The machine should be quiet.
 """
 
 from __future__ import annotations
@@ -29,12 +31,13 @@ from typing import NamedTuple
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
-from bench.table import verdict  # noqa: E402
+from bench.table import in_turn, verdict  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
 BIN = Path(sys.executable).parent
 LOGCTL = str(BIN / "logctl")
 TOPICS = 20
+PARTS = ("list", "short", "scripts", "large")
 SCRIPT_FLAGS = (
     "-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
     "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true",
@@ -89,35 +92,32 @@ def script_rows(bootstrap: str) -> list[Row]:
     return found
 
 
-def rows(bootstrap: str) -> list[Row]:
+def list_rows(bootstrap: str) -> list[Row]:
     """Ours, and beside it what of the others is here."""
-    at = ("-b", bootstrap)
+    listing = (LOGCTL, "topic", "list", "-b", bootstrap)
+    goals = {"kafka-topics --list": 0.07, "kafka-python admin topics list": 0.75}
     found = [
-        Row("logctl --version", (LOGCTL, "--version"), cpu_ms=40),
-        Row("logctl --help", (LOGCTL, "--help"), cpu_ms=140),
-        Row(
-            "logctl topic list",
-            (LOGCTL, "topic", "list", *at),
-            wall_ms=125,
-            peak_mib=40,
-            at_most={"kafka-topics --list": 0.25, "kafka-python admin topics list": 0.75},
-        ),
-        Row("logctl topic list -o json", (LOGCTL, "topic", "list", *at, "-o", "json"), wall_ms=125, peak_mib=40),
-        Row("completion from cache", (LOGCTL, "__complete", "topic", "describe", *at, ""), wall_ms=60),
-        Row("completion cold", (LOGCTL, "__complete", "topic", "describe", *at, ""), wall_ms=250, cold=True),
+        Row("logctl topic list", listing, wall_ms=125, peak_mib=40, at_most=goals),
+        Row("logctl topic list -o json", (*listing, "-o", "json"), wall_ms=125, peak_mib=40),
     ]
-    script = apache_class("TopicCommand")
-    if script:
-        found += [
-            Row("kafka-topics --help", (*script, "--help")),
-            Row("kafka-topics --list", (*script, "--list", "--bootstrap-server", bootstrap)),
-        ]
+    if script := apache_class("TopicCommand"):
+        found.append(Row("kafka-topics --list", (*script, "--list", "--bootstrap-server", bootstrap)))
     if (BIN / "kafka-python").exists():
         theirs = (str(BIN / "kafka-python"), "admin", "-b", bootstrap, "topics", "list")
         found.append(Row("kafka-python admin topics list", theirs))
     if shutil.which("kcat"):
         found.append(Row("kcat -L", ("kcat", "-b", bootstrap, "-L")))
-    return found + script_rows(bootstrap)
+    return found
+
+
+def short_rows(bootstrap: str) -> list[Row]:
+    completion = (LOGCTL, "__complete", "topic", "describe", "-b", bootstrap, "")
+    return [
+        Row("logctl --version", (LOGCTL, "--version"), cpu_ms=40),
+        Row("logctl --help", (LOGCTL, "--help"), cpu_ms=140),
+        Row("completion from cache", completion, wall_ms=60),
+        Row("completion cold", completion, wall_ms=250, cold=True),
+    ]
 
 
 @cache
@@ -133,19 +133,34 @@ def apache_class(name: str) -> tuple[str, ...]:
 
 def main() -> None:
     options = parse()
+    parts = {"list": (list_rows, options.rounds), "short": (short_rows, options.rounds), "scripts": (script_rows, 1)}
     with tempfile.TemporaryDirectory() as home, node(home) as bootstrap:
-        compared = rows(bootstrap)
-        measured: dict[str, list[Used]] = {row.name: [] for row in compared}
-        for number in range(options.rounds + 1):
-            for row in compared:
-                used = run(row, home)
-                if number:
-                    measured[row.name].append(used)
-    middles = {name: Used(*map(statistics.median, zip(*runs, strict=True))) for name, runs in measured.items()}
-    told = [told_of(row, middles) for row in compared]
-    print(tabulate(told, ["what", "wall ms", "CPU ms", "peak MiB", "goals"], disable_numparse=True))
-    if options.large:
-        large(options.rounds)
+        create_topics(bootstrap, home)
+        for name, (rows_for, rounds) in parts.items():
+            if name in options.rows:
+                print(f"\n{name}", flush=True)
+                print(table_of(rows_for(bootstrap), rounds, home), flush=True)
+    if "large" in options.rows:
+        large()
+
+
+def table_of(rows: list[Row], rounds: int, home: str) -> str:
+    """Measure the rows. A first run, which is not counted, compiles Python's modules; a JVM keeps nothing of a run."""
+    by_name = {row.name: row for row in rows}
+    for row in rows:
+        if row.command[0] != "java":
+            run(row, home)
+    measured: dict[str, list[Used]] = {name: [] for name in by_name}
+    for number in range(rounds):
+        for name in in_turn(by_name, number):
+            measured[name].append(run(by_name[name], home))
+    middles = {name: medians(runs) for name, runs in measured.items()}
+    told = [told_of(row, middles) for row in rows]
+    return tabulate(told, ["what", "wall ms", "CPU ms", "peak MiB", "goals"], disable_numparse=True)
+
+
+def medians(runs: list[Used]) -> Used:
+    return Used(*map(statistics.median, zip(*runs, strict=True)))
 
 
 def told_of(row: Row, middles: dict[str, Used]) -> list[str]:
@@ -163,29 +178,30 @@ def told_of(row: Row, middles: dict[str, Used]) -> list[str]:
     return [row.name, *(f"{value:.0f}" for value in used), "; ".join(goals)]
 
 
-def large(rounds: int) -> None:
+def large() -> None:
     """10,000 topics x 5 partitions, and the lag of 1,000 groups x 100 partitions."""
     for script in ("admin_topics.py", "admin_lag.py"):
         print(f"\n{script}", flush=True)
-        subprocess.run([sys.executable, str(HERE / script), "--rounds", str(min(rounds, 3))], check=True, env=quiet())
+        subprocess.run([sys.executable, str(HERE / script), "--rounds", "1"], check=True, env=quiet())
 
 
 @contextmanager
 def node(home: str) -> Iterator[str]:
-    """A node with some topics; its address."""
+    """An empty node; its address."""
     command = [LOGCTL, "up", "--ephemeral", "--port", "0", "--until-eof"]
     pipe, nowhere = subprocess.PIPE, subprocess.DEVNULL
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=nowhere, env=quiet(home), text=True) as up:
-        assert up.stdin is not None
         assert up.stdout is not None
-        bootstrap = up.stdout.readline().strip()
-        names = [f"topic-{number:02}" for number in range(TOPICS)]
-        creating = [LOGCTL, "topic", "create", *names, "-b", bootstrap]
-        grouping = [LOGCTL, "group", "reset", "readers", "--topic", names[0], "--to-earliest", "-y", "-b", bootstrap]
-        for command in (creating, grouping):
-            subprocess.run(command, check=True, env=quiet(home), stdout=nowhere, stderr=nowhere)
-        yield bootstrap
-        up.stdin.close()
+        yield up.stdout.readline().strip()
+
+
+def create_topics(bootstrap: str, home: str) -> None:
+    """Create some topics, and a group with offsets."""
+    names = [f"topic-{number:02}" for number in range(TOPICS)]
+    creating = [LOGCTL, "topic", "create", *names, "-b", bootstrap]
+    grouping = [LOGCTL, "group", "reset", "readers", "--topic", names[0], "--to-earliest", "-y", "-b", bootstrap]
+    for command in (creating, grouping):
+        subprocess.run(command, check=True, env=quiet(home), capture_output=True)
 
 
 def run(row: Row, home: str) -> Used:
@@ -198,7 +214,7 @@ def run(row: Row, home: str) -> Used:
         _, status, used = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
     wall_ms = (time.perf_counter() - began_s) * 1000
-    assert process.returncode in (0, 1 if "--help" in row.command else 0), row.name
+    assert process.returncode == 0, row.name
     return Used(wall_ms, (used.ru_utime + used.ru_stime) * 1000, used.ru_maxrss / 1024)
 
 
@@ -213,9 +229,12 @@ def quiet(home: str = "") -> dict[str, str]:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=15)
-    parser.add_argument("--no-large", dest="large", action="store_false", help="only the short commands")
-    return parser.parse_args()
+    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rows", type=lambda text: text.split(","), default=PARTS, help=",".join(PARTS))
+    options = parser.parse_args()
+    if unknown := set(options.rows) - set(PARTS):
+        parser.error(f"--rows has no part {min(unknown)}")
+    return options
 
 
 if __name__ == "__main__":
