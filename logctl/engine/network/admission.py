@@ -14,6 +14,7 @@ from logctl.engine.network.connection import Connection
 from logctl.engine.network.keepalive import KEEPALIVE
 from logctl.engine.network.limits import ConnectionQuotas
 from logctl.engine.network.throttling import RefusedConnections
+from logctl.security.exposure import is_loopback
 
 if TYPE_CHECKING:
     from logctl.engine.config.addresses import ListenerAddress
@@ -92,6 +93,8 @@ class Admission:
             self.quotas.left(host, listener)
             sock.close()
             return
+        if is_loopback(host):
+            _send_unpaced(sock)
         self._accepted += 1
         server.metrics.connections_accepted += 1
         peer = Peer(self._accepted, host, port, listener, at_controller=at_controller)
@@ -124,3 +127,11 @@ class Admission:
                 connection.cut(f"sent nothing for {limits.first_byte_ms // 1000} seconds")
         elif now_ms - since_ms > limits.partial_frame_ms + connection.filled * 1000 // 65536:
             connection.cut(f"sent only {connection.filled} bytes of a request in {(now_ms - since_ms) // 1000} s")
+
+
+def _send_unpaced(sock: socket.socket) -> None:
+    """Use Reno, which Linux allows every process, for a peer on this machine. Loopback has no congestion to control,
+    and where BBR is the default, its timer for each packet takes a third of the CPU time of sending."""
+    if hasattr(socket, "TCP_CONGESTION"):
+        with suppress(OSError):
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
