@@ -206,10 +206,11 @@ class ProducePath:
             if entry is None:
                 return GENERAL
             if entry.flexible:
-                length = view[position]
-                position += 1
-                if length > 127:
-                    length, position = uvarint(view, position - 1)
+                low, high = view[position], view[position + 1]
+                if high < 128 <= low:  # a varint of two bytes: a batch of up to 16 KiB
+                    length, position = low - 128 + high * 128, position + 2
+                else:
+                    length, position = uvarint(view, position)
                 end = position + length - 1
                 if end + 3 != stop or bytes(view[end:stop]) != _EMPTY_TAGS:
                     return GENERAL

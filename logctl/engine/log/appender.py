@@ -52,6 +52,8 @@ _NEVER_MS: Final = 1 << 63
 _AT_ONCE: Final = -1
 _STAMP: Final = struct.Struct(">qii")
 """Base offset, length, leader epoch: `records.stamp` in one call, for a batch whose length is known."""
+_new_tuple: Final = tuple.__new__
+"""Makes a NamedTuple without the Python function that is its constructor, in half the time."""
 
 
 class Appended(NamedTuple):
@@ -182,7 +184,7 @@ class Appender:
                 self._place(batches, base, last, leader_epoch, timestamp, now_ms)
                 if producer_id >= 0:
                     log.producers.record(producer_id, epoch, sequence, delta, last, timestamp, transactional)
-                return Appended(base, last, -1, log.start_offset, False)
+                return _new_tuple(Appended, (base, last, -1, log.start_offset, False))
         return self._stage_checked(batches, leader_epoch, now_ms, origin)
 
     def _stage_checked(self, view: memoryview, leader_epoch: int, now_ms: int, origin: str) -> Appended:
@@ -300,7 +302,7 @@ class Appender:
     def _set_mark(self, segment: Segment) -> None:
         growing = segment.growing
         assert growing is not None
-        self._mark = _Mark(
+        fields = (
             segment,
             segment.size,
             segment.since_index,
@@ -313,6 +315,7 @@ class Appender:
             self._roll_ms,
             self.log.end_offset,
         )
+        self._mark = _new_tuple(_Mark, fields)
 
     def write(self) -> None:
         """Put what is staged into the file. On DiskFault nothing of it was appended, and nothing of it is staged."""

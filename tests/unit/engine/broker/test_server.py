@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -74,6 +75,34 @@ def test_answers_come_in_the_order_of_the_requests_whatever_each_waits_for(live:
         ]
     client.sock.sendall(b"".join(client.frame(body, version) for body, version in bodies))
     assert [client.receive()[0] for _ in bodies] == list(range(1, len(bodies) + 1))
+
+
+@pytest.mark.parametrize("size", [1, 59, 60, 1000, 16_312, 16_313, 16_314, 100_000])
+def test_the_fast_path_reads_batch_lengths_of_one_to_three_bytes(live: LiveServer, size: int) -> None:
+    client = live.connect()
+    assert [produce_result(client.ask(produce(b"x" * size), 9)).base_offset for _ in range(2)] == [0, 1]
+    assert fetched(client.ask(fetch(), 12)) == [b"x" * size] * 2
+    assert live.server.metrics.requests_quick == 1
+
+
+@pytest.mark.parametrize(("host", "expected"), [("127.0.0.1", [b"reno"]), ("::1", [b"reno"]), ("192.0.2.7", [])])
+def test_only_a_peer_on_this_machine_gets_another_congestion_control(
+    live: LiveServer, monkeypatch: pytest.MonkeyPatch, host: str, expected: list[bytes]
+) -> None:
+    algorithms: list[bytes] = []
+
+    class Refusing(socket.socket):
+        def setsockopt(self, level: int, option: int, value: Any, *more: Any) -> None:
+            if isinstance(value, bytes):
+                algorithms.append(value)
+                raise PermissionError
+
+    monkeypatch.setattr(socket, "TCP_CONGESTION", 13, raising=False)
+    accepted, other_end = socket.socketpair()
+    with other_end:
+        live.run(lambda: live.server.admission.admit(Refusing(fileno=accepted.detach()), host, 40_000, "PLAINTEXT"))
+        assert algorithms == expected
+        assert len(live.server.connections) == 1
 
 
 def test_a_request_may_arrive_byte_by_byte(live: LiveServer) -> None:
