@@ -21,6 +21,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
@@ -40,6 +41,8 @@ COMMANDS = ("--version", "--help", "topic list", "record consume --help", "playb
 LOADS = {"produce": "produce", "singles": "produce, one record a request", "consume": "consume"}
 START_UP_PAIRS_FACTOR = 3
 FILL_BYTES_PER_S = 200_000_000
+FIRST_SCRUB_S = 1.5
+"""A node scrubs the logs that it has a second after its start. Their CPU time would count for the loads."""
 RECORDS = 400_000
 MIRROR_SIZES = argparse.Namespace(mib=192, records=200_000, partitions=1000)
 
@@ -59,6 +62,7 @@ def main() -> None:
         else:
             for node in nodes:
                 node.start()
+        time.sleep(FIRST_SCRUB_S)
         for node in nodes if {"commands", "broker"} & set(options.only) else ():
             compare.create(node, compare.FILLED)
             compare.load(node, "fill", compare.FILLED, "--total", str(int(options.seconds * FILL_BYTES_PER_S)))

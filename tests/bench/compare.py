@@ -90,6 +90,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     every = ",".join([*(row.name for row in ROWS), "start"])
     parser.add_argument("--seconds", type=float, default=8.0, help="of each run")
+    parser.add_argument("--warm-up", type=float, default=5.0, help="seconds of each of three loads on each broker")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each load on each broker")
     parser.add_argument("--rows", default=every, type=lambda text: text.split(","), help=f"which loads: {every}")
     parser.add_argument("--modes", default="os,every append", type=lambda text: text.split(","), help="of flushing")
@@ -107,7 +108,7 @@ def run_mode(mode: str, rows: list[Row], scratch: Path, options: argparse.Namesp
             if mode == "os":
                 samples["memory idle"][name].append(process.rss_mib(one.pid))
             say(f"{mode}: warming {name} up")
-            prepare(one, rows)
+            prepare(one, rows, options.warm_up)
         for number, row in itertools.product(range(options.rounds), rows):
             for name in in_turn(options.brokers, number):
                 say(f"{mode}: {row.name} on {name} ({number + 1}/{options.rounds})")
@@ -128,12 +129,11 @@ def started(name: str, directory: Path, mode: str) -> Iterator[Broker]:
         shutil.rmtree(directory, ignore_errors=True)
 
 
-def prepare(one: Broker, rows: list[Row]) -> None:
-    """Ten seconds of load of two kinds bring a JVM to speed; the consumers' topic is filled."""
+def prepare(one: Broker, rows: list[Row], warm_up_s: float) -> None:
+    """Loads of three kinds bring a JVM to speed; the consumers' topic is filled."""
     with topic(one, "warm-up"):
-        load(one, "produce", "warm-up", "--seconds", "5")
-        load(one, "singles", "warm-up", "--seconds", "5")
-        load(one, "consume", "warm-up", "--seconds", "3")
+        for kind in ("produce", "singles", "consume"):
+            load(one, kind, "warm-up", "--seconds", str(warm_up_s))
     if any(row.load == "consume" for row in rows):
         create(one, FILLED)
         load(one, "fill", FILLED, "--total", str(FILL_BYTES))
