@@ -1,8 +1,9 @@
 """Elects one of several processes through a classic group.
 
 Each candidate joins with its own name as the protocol, so the coordinator admits one and refuses the others, which
-try again. The name is also the static instance id: a leader that restarts is the leader again at once. A paused leader
-learns late that it has been replaced, so an election alone cannot protect data (see client/topic_table).
+try again. The name is also the static instance id: a leader that restarts is the leader again at once. Nodes of logctl
+admit such a candidate without the initial rebalance delay. A paused leader learns late that it has been replaced, so
+an election alone cannot protect data (see client/topic_table).
 """
 
 from __future__ import annotations

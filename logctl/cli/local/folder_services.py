@@ -12,8 +12,8 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Collection, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -165,38 +165,59 @@ def _stop_services_without_logins(folder: Path, wanted: Wanted) -> Wanted:
 
 
 def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:
-    from logctl.cli.service.background import start_in_background
+    """Start the services side by side, and report on them in order. If a service fails, those after it are stopped."""
+    from logctl.cli.service.background import starting_service
 
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
-    for kind, port in wanted.items():
-        metrics = _metrics_options(folder, kind)
-        cluster = _cluster_options(folder, kind, wait_s, is_running=kind in running)
-        if kind in running:
-            _report_running(running[kind], port, wants_metrics=bool(metrics))
-            _announce_access(folder, running[kind], is_new=False)
-            continue
-        if port is None:
-            port = 0 if free_ports or not _is_free(DEFAULT_PORTS[kind]) else DEFAULT_PORTS[kind]
-        _forget_ended(folder, [kind])
-        options = ["--state-dir", str(folder.resolve() / "sql")] if kind == "sql" else ["--port", str(port)]
-        if has_logins(folder):
-            options += service_logins.login_options(folder, kind, has_metrics=bool(metrics))
+    starts: dict[str, Callable[[float], LocalService]] = {}
+
+    def finish(kind: str) -> None:
         try:
-            service = start_in_background([kind, "run", *options, *metrics, *cluster], wait_s, data=folder.resolve())
+            service = starts.pop(kind)(wait_s)
         except LogctlError as error:
-            # The hints name flags of the service; for `up`, these flags give the ports of the nodes.
-            if isinstance(error, PortUnavailable) or (kind == "metrics" and isinstance(error, MetricsPortUnavailable)):
-                choice = ",".join(f"{kind}:PORT" if name == kind else _text({name: wanted[name]}) for name in wanted)
-                error.hint = f"choose another port for service '{kind}' with `--with {choice}`"
-            elif metrics and isinstance(error, MetricsPortUnavailable):
-                error.hint = (
-                    f"the {kind} service serves its metrics on port {metrics[-1]} "
-                    f"(--metrics-port minus {_BELOW_METRICS_PORT[kind]}): free that port, "
-                    f"or run `logctl down{local_nodes.data_flag(folder)}` and start with another --metrics-port"
-                )
+            _correct_port_hint(folder, wanted, kind, error)
             _record_failed_start(folder, kind, error)
             raise
         _announce_access(folder, service, is_new=True)
+
+    with ExitStack() as stack:
+        for kind, port in wanted.items():
+            if "registry" in starts and _needs_registry_at_start(folder, kind):
+                finish("registry")
+            metrics = _metrics_options(folder, kind)
+            cluster = _cluster_options(folder, kind, wait_s, is_running=kind in running)
+            if kind in running:
+                _report_running(running[kind], port, wants_metrics=bool(metrics))
+                _announce_access(folder, running[kind], is_new=False)
+                continue
+            if port is None:
+                port = 0 if free_ports or not _is_free(DEFAULT_PORTS[kind]) else DEFAULT_PORTS[kind]
+            _forget_ended(folder, [kind])
+            options = ["--state-dir", str(folder.resolve() / "sql")] if kind == "sql" else ["--port", str(port)]
+            if has_logins(folder):
+                options += service_logins.login_options(folder, kind, has_metrics=bool(metrics))
+            words = [kind, "run", *options, *metrics, *cluster]
+            starts[kind] = stack.enter_context(starting_service(words, data=folder.resolve()))
+        for kind in list(starts):
+            finish(kind)
+
+
+def _needs_registry_at_start(folder: Path, kind: str) -> bool:
+    """Connectors and continuous queries resume at once, and may look up schemas."""
+    return kind == "connect" or (kind == "sql" and (folder / "sql").exists())
+
+
+def _correct_port_hint(folder: Path, wanted: Wanted, kind: str, error: LogctlError) -> None:
+    """The hints name flags of the service; for `up`, these flags give the ports of the nodes."""
+    if isinstance(error, PortUnavailable) or (kind == "metrics" and isinstance(error, MetricsPortUnavailable)):
+        choice = ",".join(f"{kind}:PORT" if name == kind else _text({name: wanted[name]}) for name in wanted)
+        error.hint = f"choose another port for service '{kind}' with `--with {choice}`"
+    elif isinstance(error, MetricsPortUnavailable) and (metrics := _metrics_options(folder, kind)):
+        error.hint = (
+            f"the {kind} service serves its metrics on port {metrics[-1]} "
+            f"(--metrics-port minus {_BELOW_METRICS_PORT[kind]}): free that port, "
+            f"or run `logctl down{local_nodes.data_flag(folder)}` and start with another --metrics-port"
+        )
 
 
 def _announce_access(folder: Path, service: LocalService, *, is_new: bool) -> None:

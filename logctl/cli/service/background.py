@@ -9,8 +9,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Final
 
@@ -27,20 +27,36 @@ _STOP_S: Final = 30.0
 _STACK_TRACE_LINES: Final = 1000
 
 
-def start_in_background(
-    words: Sequence[str], timeout_s: float, answers: Mapping[str, str] | None = None, data: Path | None = None
-) -> LocalService:
-    """Run `logctl NOUN run ...` in a session of its own, and return when the service is ready. A service that is not
-    ready in time is stopped. `answers` to prompts go through a pipe. Raises LogctlError."""
-    with tempfile.TemporaryFile() as early_output:
+@contextmanager
+def starting_service(
+    words: Sequence[str], answers: Mapping[str, str] | None = None, data: Path | None = None
+) -> Iterator[Callable[[float], LocalService]]:
+    """Run `logctl NOUN run ...` in a session of its own. `answers` to prompts go through a pipe.
+
+    Gives a function that takes a timeout, and returns the service when it is ready, or raises LogctlError. A service
+    that this function has not seen ready is stopped."""
+    with tempfile.TemporaryFile() as early_output, ExitStack() as unless_ready:
         started = _spawn(words, json.dumps({"answers": answers or {}, "data": data and str(data)}), early_output)
-        try:
-            name = _wait_until_ready(started, timeout_s, early_output)
-        except BaseException:
-            started.stop(_STOP_S)
-            raise
+        unless_ready.callback(started.stop, _STOP_S)
+
+        def wait(timeout_s: float) -> LocalService:
+            with unless_ready:
+                name = _wait_until_ready(started, timeout_s, early_output)
+                unless_ready.pop_all()
+            return _report_ready(name, started.pid)
+
+        yield wait
+
+
+def start_in_background(words: Sequence[str], timeout_s: float, answers: Mapping[str, str]) -> LocalService:
+    """Start one service, and return it when it is ready. Raises LogctlError."""
+    with starting_service(words, answers) as wait:
+        return wait(timeout_s)
+
+
+def _report_ready(name: str, pid: int) -> LocalService:
     service = services.find_service(name)
-    if service is None or service.pid != started.pid:
+    if service is None or service.pid != pid:
         raise OperationFailed(
             f"service '{name}' ended right after its start", f"see the service's log: `logctl service logs {name}`"
         )

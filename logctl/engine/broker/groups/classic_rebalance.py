@@ -232,7 +232,7 @@ class ClassicRebalance:
         group.not_synced.clear()
         first = group.is_empty
         group.enter(ClassicGroupState.PREPARING, result.wall_ms)
-        if first:
+        if first and not _is_exclusive(group):
             delay_ms = self._context.settings.initial_rebalance_delay_ms
             remaining_ms = max(group.rebalance_timeout_ms - delay_ms, 0)
             self._start_join_timer(result, group, delay_ms, self._first_delay_over, delay_ms, remaining_ms)
@@ -458,6 +458,14 @@ class ClassicRebalance:
     def _stop(self, timer: Timer | None) -> None:
         if timer is not None:
             self._context.timers.stop(timer)
+
+
+def _is_exclusive(group: ClassicGroup) -> bool:
+    """Whether the group is a lock or an election, and need not wait for further members: its member offers only a
+    protocol that is named after the member's own instance id, which no other member shares."""
+    return group.protocol_type != "consumer" and any(
+        [name for name, _ in member.protocols] == [member.instance_id] for member in group.members.values()
+    )
 
 
 def _differs(said: str | None, known: str | None) -> bool:

@@ -45,6 +45,19 @@ def test_old_clients_join_without_being_told_an_id_first(stage: Stage):
     assert join.answer.leader == join.answer.member_id
 
 
+@pytest.mark.parametrize(
+    ("protocol_type", "protocols", "code"),
+    [
+        ("election", ("a",), "NONE"),
+        ("election", ("shared",), "waiting"),
+        ("election", ("a", "shared"), "waiting"),
+        ("consumer", ("a",), "waiting"),
+    ],
+)
+def test_only_a_group_that_no_other_member_can_join_has_no_initial_delay(stage: Stage, protocol_type, protocols, code):
+    assert stage.join(instance="a", protocol_type=protocol_type, protocols=protocols).code == code
+
+
 def test_a_newcomer_makes_everybody_join_again(stage: Stage):
     first, second = stage.stable(2)
     third = stage.enter()
