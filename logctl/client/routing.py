@@ -4,8 +4,13 @@ Theory of operation
 -------------------
 `DESTINATION` has the kind of broker for each API. `Cluster.ask` sends a request there, and repeats it after refreshing
 the metadata while the error code means "not here" or "not yet" and the deadline allows; then the caller gets the last
-response with its errors. A request whose connection broke is repeated only when the broker cannot have received it or
-when it changes nothing; otherwise the caller gets the error that the outcome is unknown.
+response with its errors. A request whose connection broke is repeated when the broker cannot have received it or
+when it changes nothing.
+
+A change whose answer was lost with its controller is repeated until the deadline, if a second copy does no harm
+(`_is_idempotent`). The new controller then carries out the change, or answers that its result exists already;
+`Cluster.change` tells the caller when such an answer may be about the first copy. For any other change, and when no
+controller answers in time, the caller gets the error that the outcome is unknown.
 
 `Cluster` also keeps the leader of each partition. `leaders` refreshes that; `by_leader` groups partitions so that each
 leader is asked once.
@@ -60,6 +65,12 @@ DESTINATION: Final[dict[str, Destination]] = {
 """APIs that are not named here go to any broker."""
 
 _READS: Final = ("Describe", "List", "Fetch", "Find", "Metadata", "ApiVersions", "OffsetF", "ConsumerGroupD", "InitP")
+
+_IDEMPOTENT: Final = frozenset(
+    (*_BY_DESTINATION[Destination.CONTROLLER].split(), "AlterConfigs", "IncrementalAlterConfigs")
+) - {"CreateDelegationToken"}
+_ELECTION_S: Final = 0.5
+"""A broker that forwards a change repeats it by itself after an election, and only the answer's delay shows that."""
 
 METADATA_MAX_AGE_S: Final = 5.0
 """How often a reader or writer that keeps running looks for new partitions."""
@@ -121,6 +132,19 @@ def _only_reads(request: Message) -> bool:
     return API[request.api_key].name.startswith(_READS)
 
 
+def _is_idempotent(request: Any) -> bool:
+    """Whether a change may reach the controller twice. A deletion by name could hit a topic that was created since."""
+    name = API[request.api_key].name
+    return name in _IDEMPOTENT and (name != "DeleteTopics" or all(topic.name is None for topic in request.topics))
+
+
+class ChangeAnswer(NamedTuple):
+    """`may_be_repeated`: an earlier copy of the request may have been carried out."""
+
+    response: Any
+    may_be_repeated: bool
+
+
 def top_level(response: Any) -> Iterable[int]:
     """The error code of the whole response, where it has one."""
     return (getattr(response, "error_code", errors.NONE),)
@@ -163,24 +187,54 @@ class Cluster:
         `codes` picks from the response the error codes that may redirect the request. Raises Unreachable, NotOffered,
         AccessDenied, or DeadlineExceeded when a change was sent and its answer never came.
         """
+        return self.change(request, deadline, codes).response
+
+    def change(
+        self, request: Message, deadline: Deadline, codes: Callable[[Any], Iterable[int]] = top_level
+    ) -> ChangeAnswer:
+        """As `ask`, for a change that the controller refuses when it has been carried out already."""
         backoff = Backoff()
+        unknown: DeadlineExceeded | None = None
+        may_be_repeated = False
         while True:
+            asked_s = deadline.elapsed_s
             try:
                 response = self._ask_responsive(request, deadline)
             except Unreachable as failure:
-                self._recover(request, failure, deadline)
+                if isinstance(failure, Lost) and not _only_reads(request):
+                    unknown = DeadlineExceeded(f"{failure.message}; whether the request was carried out is unknown")
+                    if not _is_idempotent(request):
+                        raise unknown from failure
+                if unknown is None:
+                    self._recover(failure, deadline)
             else:
                 found = set(codes(response))
-                if deadline.expired or not (found & _ASK_AGAIN):
-                    return response
-                if errors.THROTTLING_QUOTA_EXCEEDED not in found:
+                if unknown is not None and found & _DENIED:
+                    raise unknown  # the first copy may have taken this user's rights away
+                if not found & _ASK_AGAIN or (deadline.expired and unknown is None):
+                    is_late = deadline.elapsed_s - asked_s >= _ELECTION_S
+                    return ChangeAnswer(response, may_be_repeated or is_late or unknown is not None)
+                if unknown is None and errors.THROTTLING_QUOTA_EXCEEDED not in found:
+                    may_be_repeated = True  # a controller that resigns may have appended the change
                     self.refresh(deadline)
             backoff.pause(deadline)
+            if unknown is not None:
+                self._find_controller(deadline, unknown)
 
-    def _recover(self, request: Message, failure: Unreachable, deadline: Deadline) -> None:
-        """After a lost broker: find another way in, unless the request must not be repeated. Raises then."""
-        if isinstance(failure, Lost) and not _only_reads(request):
-            raise DeadlineExceeded(f"{failure.message}; whether the request was carried out is unknown") from failure
+    def _find_controller(self, deadline: Deadline, unknown: DeadlineExceeded) -> None:
+        """Refresh the metadata, if a broker answers. Raises `unknown` at the deadline, and for a refused login."""
+        self._entrance = None
+        try:
+            self.refresh(deadline)
+        except Unreachable:
+            pass
+        except LogctlError as error:
+            raise unknown from error
+        if deadline.expired:
+            raise unknown
+
+    def _recover(self, failure: Unreachable, deadline: Deadline) -> None:
+        """After a lost broker: find another way in. Raises when there is none."""
         if self._entrance is None or deadline.expired:
             raise failure
         self._entrance = None
@@ -188,7 +242,7 @@ class Cluster:
 
     def _ask_responsive(self, request: Message, deadline: Deadline) -> Any:
         """Ask the broker that the request belongs to, and others when it is silent: every broker answers reads, and
-        forwards what is the controller's. A change is sent once, over a connection that is ready."""
+        forwards what is the controller's. A change goes to one broker, over a connection that is ready."""
         places = self._places(request, deadline)
         if _only_reads(request):
             return self.client.ask_one_of(places, request, deadline)

@@ -18,7 +18,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.client.admin.tokens import DelegationToken, create_token, list_tokens, set_token_expiry
 from logctl.client.deadline import Backoff
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.common.files.text import reason
 from logctl.local import local_nodes
 from logctl.security.sasl import jaas
@@ -136,13 +136,20 @@ def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outc
     wanted = CreateToken(**arguments)
     if dry:
         return {}
-    token_id, hmac = create_token(session.cluster, wanted.owner, wanted.renewers, wanted.lifetime_ms, session.deadline)
+    cluster, deadline = session.cluster, session.deadline
+    try:
+        token_id, hmac = create_token(cluster, wanted.owner, wanted.renewers, wanted.lifetime_ms, deadline)
+    except DeadlineExceeded as lost:  # waiting cannot help: only the answer has the secret for the file
+        lost.hint = (
+            "no token file was written: expire a new token that `logctl token list` shows, and repeat the command"
+        )
+        return {Resource("token-file", wanted.path): lost}
     login = f'username="{token_id}" password="{b64encode(hmac).decode()}" tokenauth="true"'
     text = f"sasl.mechanism={wanted.mechanism}\nsasl.jaas.config={jaas.SCRAM_MODULE} required {login};\n"
     try:
         local_nodes.write_private(Path(wanted.path), text)
     except OSError as error:
-        set_token_expiry(session.cluster, hmac, UNSET_MS, session.deadline, renew=False)
+        set_token_expiry(cluster, hmac, UNSET_MS, deadline, renew=False)
         raise OperationFailed(
             f"the token file {wanted.path} cannot be written: {reason(error)}",
             "the new delegation token could not be saved and is no longer valid; "

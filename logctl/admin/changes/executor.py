@@ -18,8 +18,8 @@ that the plan is to stop, and that has ended by itself, is no reason to refuse. 
 - When the deadline is cancelled, the run ends with Cancelled, between steps or in the one under way; the journal keeps
   it as interrupted.
 
-A step whose answer was lost is not a failure yet: verification decides. What was not begun is reported as failed, with
-the reason, so that every resource of the plan is accounted for.
+A step whose answer was lost, and that the client could not repeat, is not a failure yet: verification decides. What was
+not begun is reported as failed, with the reason, so that every resource of the plan is accounted for.
 """
 
 from __future__ import annotations
@@ -47,7 +47,16 @@ from logctl.admin.changes.events import (
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, refuse_other_services
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
-from logctl.admin.changes.state_check import Remaining, about, agrees, ended_meanwhile, remaining, stale, state_of
+from logctl.admin.changes.state_check import (
+    Remaining,
+    about,
+    agrees,
+    ended_meanwhile,
+    is_replaced,
+    remaining,
+    stale,
+    state_of,
+)
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.deadline import Backoff, Deadline
@@ -357,13 +366,7 @@ class _Run:
         while expected:
             self._refuse_when_cancelled()
             now = self._look(expected)
-            found = [(change, self._seen.get(change.resource) or state_of(now, change.resource)) for change in expected]
-            there = [
-                Verified(change, seen, self._sentences.get(change.resource, ""))
-                for change, seen in found
-                if change.resource in self._seen
-                or (change.resource.name not in now.failures and agrees(seen, change.after, now.types))
-            ]
+            there = [event for change in expected if (event := self._verified(change, now))]
             if there:
                 self._write(self._recorder.verified, {event.change.resource: event.seen for event in there})
                 yield from there
@@ -374,6 +377,16 @@ class _Run:
             if expected:
                 yield Waiting(len(expected), total)
                 backoff.pause(self._deadline)
+
+    def _verified(self, change: Change, now: Snapshot) -> Verified | None:
+        """The event for a change whose result is seen."""
+        resource = change.resource
+        seen = self._seen.get(resource) or state_of(now, resource)
+        if resource in self._seen or (resource.name not in now.failures and agrees(seen, change.after, now.types)):
+            return Verified(change, seen, self._sentences.get(resource, ""))
+        if is_replaced(change, seen):
+            return Verified(change, None, f"deleted {resource}; another client has since created a topic of this name")
+        return None
 
     def _look(self, expected: Sequence[Change]) -> Snapshot:
         try:

@@ -80,6 +80,13 @@ def _same(key: str, found: Any, value: Any, types: Types) -> bool:
     return found in (value, HIDDEN)
 
 
+def is_replaced(change: Change, seen: State) -> bool:
+    """Whether the topic that the change deletes is gone, and a new topic has its name."""
+    if change.resource.kind != "topic" or change.after is not None or seen is None:
+        return False
+    return bool((change.before or {}).get("id", seen["id"]) != seen["id"])
+
+
 def standing_of(change: Change, seen: State, types: Types = MappingProxyType({})) -> ChangeState:
     done, as_before = agrees(seen, change.after, types), agrees(seen, change.before, types)
     if done and as_before:

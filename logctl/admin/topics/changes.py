@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.config_values import same_value
-from logctl.admin.changes.events import ExplainedOutcomes
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
 from logctl.admin.configs.local_size import local_size_warnings
@@ -17,22 +17,29 @@ from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import counted
 from logctl.client.admin.topics import (
     PENDING_HINT,
+    ExistsAfterRepeat,
     TopicCreation,
     create_partitions,
     create_topics,
-    delete_topics,
+    delete_topic_by_id,
     pending_deletions,
 )
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
-from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.patterns import checked_patterns
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
+from logctl.wire.primitives import ZERO_UUID, uuid_from_text
 
 
 class TopicArguments(TypedDict):
     name: str
+
+
+class DeleteTopicArguments(TopicArguments):
+    id: NotRequired[str]
+    """Of the planned topic. Without an id, the step deletes the topic that the executor saw last."""
 
 
 class CreateTopicArguments(TopicArguments):
@@ -200,12 +207,16 @@ class CreateTopic(NamedTuple):
         yield from local_size_warnings(self.name, {**defaults, **self.configs})
 
 
-def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> dict[Any, Any]:
+def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
     """The action of a CreateTopic's step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
     counts = -1 if partitions is None else partitions, -1 if factor is None else factor
     creation = TopicCreation(name, *counts, arguments["configs"], arguments["assignment"])
     result = create_topics(session.cluster, [creation], session.deadline, validate_only=dry).get(name)
+    if isinstance(result, ExistsAfterRepeat):
+        from logctl.admin.topics.repeated_creation import settle_creation
+
+        return settle_creation(session.cluster, creation, result, session.deadline)
     error = result if isinstance(result, LogctlError) else None
     if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
         error.hint = PENDING_HINT
@@ -383,12 +394,11 @@ def _brief(topic: Topic) -> dict[str, Any]:
 
 def _deletion(topic: Topic) -> Step:
     sentence = f"delete topic {topic.name}, its {counted(len(topic.partitions), 'partition')} and every record in it"
-    return Step(
-        "topic.delete", sentence, TopicArguments(name=topic.name), Risk.DESTRUCTIVE, (Resource("topic", topic.name),)
-    )
+    arguments = DeleteTopicArguments(name=topic.name, id=topic.id_text)
+    return Step("topic.delete", sentence, arguments, Risk.DESTRUCTIVE, (Resource("topic", topic.name),))
 
 
-def delete(session: Session, arguments: TopicArguments, dry: bool) -> dict[Any, Any]:
+def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """The action of one step of DeleteTopics. Kafka cannot rehearse it."""
     cluster, deadline = session.cluster, session.deadline
     name = arguments["name"]
@@ -399,9 +409,14 @@ def delete(session: Session, arguments: TopicArguments, dry: bool) -> dict[Any, 
             return {Resource("topic", name): declined}
     if dry:
         return {}
+    seen_id = cluster.topic_ids.get(name)
+    topic_id = uuid_from_text(arguments["id"]) if "id" in arguments else seen_id or ZERO_UUID
+    if seen_id not in (None, topic_id):
+        hint = "check the cluster's current state, and repeat the command"
+        raise StalePlan(f"topic {name} has been deleted and created again since the plan was made", hint)
     offline = _offline_holders(cluster, name, deadline) if cluster.uses_zookeeper else []
     resource, outcomes = Resource("topic", name), ExplainedOutcomes()
-    outcomes[resource] = delete_topics(cluster, [name], deadline).get(name)
+    outcomes[resource] = delete_topic_by_id(cluster, name, topic_id, deadline)
     if cluster.uses_zookeeper and not any(outcomes.values()):
         if offline:
             brokers = f"broker {offline[0]} is" if len(offline) == 1 else f"brokers {', '.join(map(str, offline))} are"

@@ -94,8 +94,9 @@ def set_token_expiry(cluster: Cluster, hmac: bytes, period_ms: int, deadline: De
 def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
     api = API[request.api_key].name
     need(cluster, api, deadline)
-    response = cluster.ask(request, deadline)
-    if response.error_code:
+    response, may_be_repeated = cluster.change(request, deadline)
+    is_gone = api == "ExpireDelegationToken" and response.error_code == errors.DELEGATION_TOKEN_NOT_FOUND
+    if response.error_code and not (is_gone and may_be_repeated):
         hint = _HINTS.get(response.error_code, "")
         raise refusal(_FAILURES[api], response.error_code, hint=hint)
     return response

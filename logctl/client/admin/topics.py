@@ -11,16 +11,20 @@ from copy import copy
 from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.configs import TopicSettings, settings_from, topic_chunks
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
+from logctl.wire.primitives import ZERO_UUID
 
 PENDING_HINT: Final = (
     "the name of a deleted topic can be reused once every broker with a replica of the topic is running and has "
     "removed that replica"
 )
+CATCH_UP_S: Final = 5.0
+"""How long a broker may take to show what the controller has reported."""
 _PARTITIONS_PER_PAGE: Final = 2000
+_DELETES_BY_ID: Final = 6
 
 
 class TopicCreation(NamedTuple):
@@ -34,10 +38,15 @@ class TopicCreation(NamedTuple):
 
 
 class CreatedTopic(NamedTuple):
-    """`settings` has no values, and the replication factor is -1, if the cluster does not report them."""
+    """`settings` has no values, and the counts are -1, if the cluster does not report them."""
 
     replication_factor: int
     settings: TopicSettings
+    partitions: int = -1
+
+
+class ExistsAfterRepeat(OperationFailed):
+    """TOPIC_ALREADY_EXISTS for a request whose earlier copy may have created the topic."""
 
 
 def create_topics(
@@ -64,10 +73,20 @@ def create_topics(
     results: dict[str, CreatedTopic | LogctlError] = {}
     for names in topic_chunks({name: topic.num_partitions for name, topic in topics.items()}):
         request = wire.CreateTopicsRequest([topics[name] for name in names], deadline.left_ms, validate_only)
-        for result in cluster.ask(request, deadline, item_codes("topics") if retry else top_level).topics:
-            created = CreatedTopic(result.replication_factor, settings_from(result.configs or ()))
-            results[result.name] = refusal_in(result, subject.format(result.name), name=result.name) or created
+        response, may_be_repeated = cluster.change(request, deadline, item_codes("topics") if retry else top_level)
+        for result in response.topics:
+            error = refusal_in(result, subject.format(result.name), name=result.name)
+            if error and result.error_code == errors.TOPIC_ALREADY_EXISTS and may_be_repeated and not validate_only:
+                error = _after_repeat(error)
+            settings = settings_from(result.configs or ())
+            results[result.name] = error or CreatedTopic(result.replication_factor, settings, result.num_partitions)
     return results
+
+
+def _after_repeat(refused: LogctlError) -> ExistsAfterRepeat:
+    error = ExistsAfterRepeat(refused.message)
+    vars(error).update(vars(refused))
+    return error
 
 
 def pending_deletions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, LogctlError]:
@@ -100,10 +119,22 @@ def create_partitions(
     for names in topic_chunks(totals):
         topics = [wire.CreatePartitionsTopic(name, totals[name], placed) for name in names]
         request = wire.CreatePartitionsRequest(topics, deadline.left_ms, validate_only)
-        for result in cluster.ask(request, deadline, item_codes("results")).results:
+        response, may_be_repeated = cluster.change(request, deadline, item_codes("results"))
+        for result in response.results:
+            is_doubtful = result.error_code == errors.INVALID_PARTITIONS and may_be_repeated and not validate_only
+            if is_doubtful and _has_grown_to(cluster, result.name, totals[result.name], deadline):
+                continue
             if error := refusal_in(result, subject.format(result.name), name=result.name):
                 failures[result.name] = error
     return failures
+
+
+def _has_grown_to(cluster: Cluster, name: str, total: int, deadline: Deadline) -> bool:
+    """Whether the topic has exactly `total` partitions, once the broker has caught up with the controller."""
+    patience, backoff = deadline.at_most(CATCH_UP_S), Backoff()
+    while (count := len(cluster.refresh(deadline, [name]).topics[0].partitions)) < total and not patience.expired:
+        backoff.pause(patience)
+    return count == total
 
 
 def delete_topics(
@@ -125,6 +156,19 @@ def delete_topics(
         for result in results
         if (error := refusal_in(result, subject.format(result.name), name=result.name))
     }
+
+
+def delete_topic_by_id(cluster: Cluster, name: str, topic_id: bytes, deadline: Deadline) -> LogctlError | None:
+    """Delete this topic, and no later topic of the same name. Returns the refusal; a topic that is gone is no error.
+    A cluster without topic ids (before Apache Kafka 2.8) gets the name, and gets it only once."""
+    from logctl.client.coordinators import newest
+    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
+
+    if topic_id == ZERO_UUID or newest(cluster, "DeleteTopics", deadline) < _DELETES_BY_ID:
+        return delete_topics(cluster, [name], deadline).get(name)
+    request = DeleteTopicsRequest([DeleteTopicState(topic_id=topic_id)], [name], deadline.left_ms)
+    [result] = cluster.ask(request, deadline, item_codes("responses")).responses
+    return refusal_in(result, f"cannot delete topic {name}", errors.UNKNOWN_TOPIC_ID, name=name)
 
 
 def describe_topic_partitions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Any]]:

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
-from support.fakes.scripted import SILENCE, ScriptedCluster
+from support.fakes.scripted import SILENCE, ScriptedCluster, topic_id
 from support.sessions import session_of
 
 from logctl.admin.changes.events import ItemDone, PlanBegun, StepStarted, Verified
@@ -97,18 +97,6 @@ def test_a_refusal_carries_kafkas_name_and_a_sentence() -> None:
     assert isinstance(refusal("x", errors.REQUEST_TIMED_OUT), DeadlineExceeded)
 
 
-def test_a_change_whose_answer_is_lost_counts_as_done_when_it_is_seen() -> None:
-    with ScriptedCluster() as scripted, connected(scripted) as cluster:
-
-        def create_and_hang_up(request: Any, version: int) -> Any:
-            creating(scripted)(request, version)
-
-        scripted.answer("DescribeConfigs", no_configs)
-        scripted.answer("CreateTopics", create_and_hang_up)
-        assert isinstance(run(cluster, CreateTopic("t"))[-1], Verified)
-        assert scripted.brokers[1].count("CreateTopics") == 1, "a change is not sent twice"
-
-
 def test_a_change_whose_answer_is_lost_and_that_is_never_seen_has_an_unknown_outcome() -> None:
     with ScriptedCluster() as scripted, connected(scripted) as cluster:
         scripted.answer("CreateTopics", lambda request, version: None)
@@ -137,7 +125,7 @@ def test_a_plan_is_refused_after_the_cluster_changed() -> None:
 
 def test_of_several_topics_each_has_its_own_outcome() -> None:
     def answer(request: Any, version: int) -> Any:
-        name = request.topics[0].name
+        name = {topic_id(name): name for name in scripted.topics}[request.topics[0].topic_id]
         if name == "b":
             return DeleteTopicsResponse(responses=[DeletableTopicResult(name=name, error_code=errors.POLICY_VIOLATION)])
         del scripted.topics[name]

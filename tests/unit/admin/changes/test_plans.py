@@ -131,7 +131,7 @@ def test_a_plan_can_be_written_down() -> None:
         "action": "topic.delete",
         "sentence": "delete topic a, its 1 partition and every record in it",
         "risk": "destructive",
-        "arguments": {"name": "a"},
+        "arguments": {"name": "a", "id": topic("a").id_text},
         "about": [{"kind": "topic", "name": "a"}],
         "undo": None,
         "gates": [],

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
-from support.fakes.scripted import SILENCE, ScriptedCluster
+from support.fakes.scripted import SILENCE, ScriptedCluster, topic_id
 from support.sessions import session_of
 
 from logctl.admin.changes.events import ItemDone, ItemFailed, Verified
@@ -104,7 +104,7 @@ def no_settings(request: Any, version: int) -> Any:
 
 def test_of_three_topics_one_that_may_not_go_leaves_the_other_two_deleted() -> None:
     def deleting(request: Any, version: int) -> Any:
-        name = request.topics[0].name or request.topic_names[0]
+        name = {topic_id(name): name for name in scripted.topics}[request.topics[0].topic_id]
         code = errors.TOPIC_AUTHORIZATION_FAILED if name == "t-2" else errors.NONE
         if code == errors.NONE:
             del scripted.topics[name]
