@@ -37,7 +37,7 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
     }
     if not (topics := [*triggered, *changed]):
         return
-    cluster, positions = session.cluster, GroupPositions(session)
+    cluster, positions = session.cluster, GroupPositions(session, topics[:_TOPICS_ASSESSED])
     metadata = cluster.refresh(session.deadline, topics[:_TOPICS_ASSESSED])
     described, _ = topic_configs(cluster, topics[:_TOPICS_ASSESSED], session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE])
     for topic in metadata.topics:

@@ -34,7 +34,7 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     topics = [str(step.arguments["name"]) for step in plan.steps if step.action == "topic.delete"]
     if not topics:
         return
-    positions = GroupPositions(session)
+    positions = GroupPositions(session, set(topics))
     topics.sort(key=lambda topic: not positions.members_by_group(topic))
     shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
     sizes, spans = _sizes(session, shown), _held(session, shown)
@@ -54,7 +54,7 @@ def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
         if resource.kind == "log" and before and after:
             partition = parse_place(resource.name)
             by_topic.setdefault(partition[0], {})[partition] = before["start"], after["start"]
-    positions = GroupPositions(session)
+    positions = GroupPositions(session, by_topic)
     for topic, spans in by_topic.items():
         records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
         yield Consequence(

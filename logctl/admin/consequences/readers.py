@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from functools import cached_property
 from typing import Final, NamedTuple
 
@@ -35,10 +35,10 @@ class Unread(NamedTuple):
 
 
 class GroupPositions:
-    """The committed offsets of all groups that the user may describe, read once and on first use."""
+    """The committed offsets in these topics, of all groups that the user may describe, read once and on first use."""
 
-    def __init__(self, session: Session) -> None:
-        self._session = session
+    def __init__(self, session: Session, topics: Collection[str]) -> None:
+        self._session, self._topics = session, topics
 
     def of_topic(self, topic: str) -> Mapping[str, list[PartitionLag]]:
         """Return the partitions of the topic that each group has committed or is assigned."""
@@ -75,8 +75,9 @@ class GroupPositions:
 
     @cached_property
     def _read(self) -> tuple[list[GroupLag], str]:
+        cluster, deadline = self._session.cluster, self._session.deadline
         try:
-            lags = lag_of_groups(self._session.cluster, GroupSelection(), self._session.deadline, times=False)
+            lags = lag_of_groups(cluster, GroupSelection(), deadline, times=False, topics=self._topics, keeps_all=True)
         except LogctlError as error:
             return [], reason_of([error])
         return lags.groups, reason_of(list(lags.failures.values())) if lags.failures else ""

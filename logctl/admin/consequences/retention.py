@@ -61,10 +61,12 @@ def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     harmless = {resource for step in plan.steps if step.risk is Risk.SAFE for resource in step.about}
     harmless -= {resource for step in plan.steps if step.risk is not Risk.SAFE for resource in step.about}
     plan = plan._replace(changes=tuple(change for change in plan.changes if change.resource not in harmless))
-    positions, wanted = GroupPositions(session), _new_limits(plan, "", session)
-    for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
+    wanted = _new_limits(plan, "", session)
+    assessed = list(wanted)[:_TOPICS_ASSESSED]
+    positions = GroupPositions(session, assessed)
+    for topic in assessed:
         try:
-            yield deletion_by_limits(session, topic, limits, positions)
+            yield deletion_by_limits(session, topic, wanted[topic], positions)
         except LogctlError as error:
             yield unknown(f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})")
     if rest := list(wanted)[_TOPICS_ASSESSED:]:
@@ -131,7 +133,7 @@ def of_disabled_tiering(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield unknown(f"cannot count the records that are only in remote storage ({error.message})")
         return
     tiered = [tier._replace(partitions=tuple(one.on_shortest_replica() for one in tier.partitions)) for tier in tiered]
-    positions = GroupPositions(session)
+    positions = GroupPositions(session, topics)
     yield from (_remote_loss(tier, positions) for tier in tiered)
     if any(one.shortest is None for tier in tiered for one in tier.partitions):
         yield unknown(

@@ -177,20 +177,24 @@ def lag_of_groups(
     times: bool | None = None,
     markers: MarkerFilter | None = None,
     topics: Collection[str] | None = None,
+    keeps_all: bool = False,
 ) -> FoundGroups:
     """The lag of the groups selected; `groups` of the answer are GroupLag.
 
     `times`: look into the records of lagging partitions; None: when these are few. `topics`: only the groups that read
-    these, with their partitions in these. Raises OperationFailed, with near names, when none of the groups named
-    exists.
+    these, with their partitions in these; with `keeps_all` the other groups too, without partitions. Raises
+    OperationFailed, with near names, when none of the groups named exists.
     """
     coordinators = Coordinators(cluster)
     groups, failures = _groups(coordinators, selection, deadline)
     learnt = _Learnt(cluster, failures, deadline)
+    if topics is not None:
+        learnt.restrict(topics)
     positions = positions_of(coordinators, groups, failures, deadline, learnt)
     readers = {name: _readers(groups[name]) for name in positions}
     if topics is not None:
         positions, readers = _of_topics(positions, readers, set(topics))
+        positions = {name: held for name, held in positions.items() if held or readers[name] or keeps_all}
     wanted = _wanted(positions, readers)
     learnt.topics(wanted)
     statuses = read_statuses(cluster, groups, deadline)
@@ -259,7 +263,7 @@ def _of_topics(
 ) -> tuple[dict[str, Entries], dict[str, dict[TopicPartition, Member]]]:
     owned = {name: {at: member for at, member in readers[name].items() if at[0] in topics} for name in readers}
     committed = {name: {topic: held[topic] for topic in held if topic in topics} for name, held in positions.items()}
-    return {name: held for name, held in committed.items() if held or owned[name]}, owned
+    return committed, owned
 
 
 def _wanted(
@@ -290,9 +294,10 @@ def positions_of(
     cluster = coordinators.cluster
     shares = [name for name, group in groups.items() if group.kind == SHARE]
     others = [name for name, group in groups.items() if group.kind != SHARE]
-    fetched = fetch_entries(coordinators, others, deadline)
+    learnt = learnt or _Learnt(cluster, failures, deadline)
+    fetched = fetch_entries(coordinators, others, deadline, needed=learnt.partitions or ())
     failures.update(fetched.failures)
-    found = _named(cluster, fetched.found, learnt or _Learnt(cluster, failures, deadline))
+    found = _named(cluster, fetched.found, learnt)
     if shares and newest(cluster, "DescribeShareGroupOffsets", deadline) < 0:
         failures.update(dict.fromkeys(shares, lacking("DescribeShareGroupOffsets")))
     elif shares:
@@ -303,11 +308,19 @@ def positions_of(
 
 
 class _Learnt:
-    """The topics whose leaders were asked for in this look, each once, by name or by identifier."""
+    """The topics whose leaders were asked for in this look, each once, by name or by identifier. `partitions`:
+    the only ones that the look is about; None if it is about all."""
 
     def __init__(self, cluster: Cluster, failures: dict[str, LogctlError], deadline: Deadline) -> None:
         self._cluster, self._failures, self._deadline = cluster, failures, deadline
         self._names: set[str] = set()
+        self.partitions: list[TopicPartition] | None = None
+
+    def restrict(self, names: Iterable[str]) -> None:
+        """Ask for these topics now, and later for no identifier of another topic."""
+        topics = [topic for topic in self._cluster.refresh(self._deadline, sorted(names)).topics if topic.partitions]
+        self._names.update(topic.name for topic in topics)
+        self.partitions = [(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions]
 
     def topics(self, names: Iterable[str]) -> None:
         unknown = sorted(set(names) - self._names)
@@ -331,7 +344,7 @@ def _named(cluster: Cluster, found: Mapping[str, Any], learnt: _Learnt) -> dict[
     """Topics that are reported by their identifiers get their names; deleted ones are left out."""
     ids = {topic.topic_id for topics in found.values() for topic in topics if not topic.name}
     known = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
-    if not ids.issubset(known):
+    if learnt.partitions is None and not ids.issubset(known):
         learnt.ids(ids.difference(known))
         known = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
     return {

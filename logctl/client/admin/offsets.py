@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -27,7 +27,9 @@ _HAS_MEMBERS: Final = (
     errors.NON_EMPTY_GROUP,
 )
 _TOPIC_IS_GONE: Final = (errors.UNKNOWN_TOPIC_OR_PARTITION, errors.UNKNOWN_TOPIC_ID)
-
+_NAMED_AT_MOST: Final = 20_000
+"""Groups times partitions. Every group answers for each named partition, with a commit or without; beyond this number,
+all commits are likely to be the smaller response."""
 
 Failures = dict[str, LogctlError]
 """By `group NAME`, `broker N` or `topic NAME`."""
@@ -50,11 +52,18 @@ class StartOffset(NamedTuple):
 
 
 def fetch_entries(
-    coordinators: Coordinators, groups: Iterable[str], deadline: Deadline, final: Sequence[int] = ()
+    coordinators: Coordinators,
+    groups: Collection[str],
+    deadline: Deadline,
+    final: Sequence[int] = (),
+    needed: Sequence[TopicPartition] = (),
 ) -> CoordinatorAnswers:
-    """All offsets of each group, as the topics of the response: cheaper than `fetch_offsets` for many partitions."""
+    """All offsets of each group, as the topics of the response: cheaper than `fetch_offsets` for many partitions. With
+    `needed`, whose topics must be in the cluster's metadata, the offsets of other partitions may be missing."""
+    named = dict.fromkeys(groups, needed) if 0 < len(groups) * len(needed) <= _NAMED_AT_MOST else {}
+    request = partial(_fetch_request, partitions=named, topic_ids=coordinators.cluster.topic_ids)
     together = newest(coordinators.cluster, "OffsetFetch", deadline) >= _FIRST_FETCH_OF_MANY
-    return coordinators.ask(groups, _fetch_request, _fetch_results, deadline, final=final, together=together)
+    return coordinators.ask(groups, request, _fetch_results, deadline, final=final, together=together)
 
 
 def fetch_offsets(
@@ -79,7 +88,7 @@ def stable_offsets(
         result = response.groups[0] if response.groups else response
         yield GroupResult(group, worst_code(result), None, result.topics)
 
-    request = _fetch_request([group], {group: partitions}, cluster.topic_ids)
+    request = _fetch_request([group], {group: partitions}, cluster.topic_ids, stable=True)
     answers = Coordinators(cluster).ask([group], lambda _: request, read, deadline)
     for failure in answers.failures.values():
         raise failure
@@ -105,7 +114,7 @@ def pending_offsets(
     if not groups or newest(cluster, "OffsetFetch", deadline) < _FIRST_FETCH_OF_MANY:
         return frozenset()
     # The partitions are named: a request for all offsets omits partitions that have only a pending offset.
-    request = partial(_fetch_request, partitions=places, topic_ids=cluster.topic_ids)
+    request = partial(_fetch_request, partitions=places, topic_ids=cluster.topic_ids, stable=True)
     answers = Coordinators(cluster).ask(groups, request, _fetch_results, deadline)
     names = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
     return frozenset(
@@ -118,14 +127,18 @@ def pending_offsets(
 
 
 def _fetch_request(
-    groups: list[str], partitions: Mapping[str, Sequence[TopicPartition]] = {}, topic_ids: Mapping[str, bytes] = {}
+    groups: list[str],
+    partitions: Mapping[str, Sequence[TopicPartition]],
+    topic_ids: Mapping[str, bytes],
+    *,
+    stable: bool = False,
 ) -> Message:
-    """The request for all offsets of the groups, or for the stable offsets of each group's `partitions`. It has the
+    """The request for the offsets of each group's `partitions`, or without any for all offsets. It has the
     fields of all versions: up to version 7 a request is about one group."""
     from logctl.wire.messages import offset_fetch as wire
 
     entries = [wire.OffsetFetchRequestGroup(group_id=group, topics=None) for group in groups]
-    request = wire.OffsetFetchRequest(group_id=groups[0], topics=None, groups=entries, require_stable=bool(partitions))
+    request = wire.OffsetFetchRequest(group_id=groups[0], topics=None, groups=entries, require_stable=stable)
     for entry in entries if partitions else ():
         topics = by_topic(partitions[entry.group_id]).items()
         entry.topics = [

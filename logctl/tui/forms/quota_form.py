@@ -44,7 +44,7 @@ def _client_ids(kind: str, name: str, session: Session) -> list[str]:
     if kind == "group":
         members = list(members_of(session.cluster, name, session.deadline) or ())
     else:
-        by_group = GroupPositions(session).of_topic(name).values()
+        by_group = GroupPositions(session, [name]).of_topic(name).values()
         members = [member for partitions in by_group for entry in partitions for member in entry.members]
     return sorted({member.client_id for member in members})
 

@@ -11,7 +11,10 @@ from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.changes import executor
 from logctl.admin.topics import delete_records, trim_policy
+from logctl.client.admin import offsets
 from logctl.client.partitioner import murmur2
+from logctl.wire import connection
+from logctl.wire.messages.offset_fetch import OffsetFetchResponse
 
 DAY_MS = 86_400_000
 
@@ -45,6 +48,22 @@ def test_a_trim_counts_the_records_that_each_group_has_not_read(logctl, topic):
     assert deleted["severity"] == "warning"
     assert deleted["fields"] == {"topic": topic, "records": 30, "unread": {f"{topic}-behind": 20}}
     assert consequences(logctl, "topic", "trim", topic, "--before-offset", "5")["records-deleted"]["severity"] == "note"
+
+
+@pytest.mark.parametrize("names_partitions", [True, False])
+def test_the_preview_of_a_deletion_reads_nothing_about_other_topics(logctl, topic, monkeypatch, names_partitions):
+    other, responses, decode = f"{topic}-other", [], connection.decode_response
+    make_topic(logctl, other)
+    logctl("record", "produce", topic, stdin=lines(range(40)))
+    commit(logctl, f"{topic}-readers", topic, 10)
+    commit(logctl, f"{topic}-readers", other, 0)
+    monkeypatch.setattr(connection, "decode_response", lambda *args: responses.append(decode(*args)) or responses[-1])
+    monkeypatch.setattr(offsets, "_NAMED_AT_MOST", 1 << 30 if names_partitions else 0)
+    deleted = consequences(logctl, "topic", "delete", topic)["topic-deleted"]
+    assert deleted["fields"]["unread"] == {f"{topic}-readers": 30}
+    assert other not in repr(responses)
+    groups = [group for response in responses if type(response) is OffsetFetchResponse for group in response.groups]
+    assert [len(group.topics) for group in groups if group.group_id == f"{topic}-readers"] == [2 - names_partitions]
 
 
 @pytest.mark.parametrize(

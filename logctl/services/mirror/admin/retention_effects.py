@@ -47,8 +47,9 @@ def of_accepted_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
                 "source"
             ]
         stored = stored_topics(read_control(session.cluster, step.arguments["mirror"], session.deadline))
-        positions, assessed = GroupPositions(session), list(accepted)[:_TOPICS_ASSESSED]
-        settings = topic_settings(session.cluster, [copy for _, copy in assessed], session.deadline)
+        assessed = list(accepted)[:_TOPICS_ASSESSED]
+        copies = [copy for _, copy in assessed]
+        positions, settings = GroupPositions(session, copies), topic_settings(session.cluster, copies, session.deadline)
         for topic, copy in assessed:
             if isinstance(present := settings.get(copy), LogctlError):
                 raise present
@@ -156,7 +157,7 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
     by_topic: dict[str, int] = {}
     for (topic, _), (first, end) in sorted(spans.items()):
         by_topic[topic] = by_topic.get(topic, 0) + end - first
-    records, unread = sum(by_topic.values()), GroupPositions(session).unread(spans)
+    records, unread = sum(by_topic.values()), GroupPositions(session, by_topic).unread(spans)
     named = listed(f"{topic} ({count:,})" for topic, count in by_topic.items())
     message = (
         f"with the held-back {RETENTION_MS}, the target deletes up to {counted(records, 'expired record')}"
