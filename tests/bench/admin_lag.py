@@ -27,6 +27,7 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench import process  # noqa: E402
 from bench.table import verdict  # noqa: E402
 from support.fakes.scripted import ScriptedBroker, ScriptedCluster, topic_id  # noqa: E402
 from tabulate import tabulate  # noqa: E402
@@ -189,7 +190,7 @@ def look(what: str, bootstrap: str) -> dict[str, float]:
         "first_s": first[0] - began_s,
         "all_s": ended_s - began_s,
         "cpu_s": used.ru_utime + used.ru_stime,
-        "peak_mib": used.ru_maxrss / 1024,
+        "peak_mib": process.peak_rss_mib(os.getpid()),  # ru_maxrss begins at the parent's, which is the cluster
     }
 
 
