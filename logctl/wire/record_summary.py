@@ -39,19 +39,74 @@ def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
 _LENGTH_BITS: Final = tuple(1 << 40 if byte & 1 else (byte & 0x7F) >> 1 for byte in range(256))
 """The share of a length's first byte in that length. A negative length leads beyond the end of any batch."""
 _RECORD_HEAD: Final = struct.Struct("9B")
+_SHORTEST_RUN: Final = 64
+"""Records. Fewer take less time one by one."""
+_LONGEST_RUN: Final = 1024
+"""Records. Without a limit, every run would read the rest of the batch."""
+_WITHOUT_DIGITS: Final = bytes(byte & 0x80 for byte in range(256))
+"""For `bytes.translate`: keeps the bit that says whether a varint has another byte."""
 
 
 def _skim(data: bytes, count: int) -> tuple[list[int], set[int], int]:
     """The indexes of keyless records, the timestamp deltas in zigzag form, and the end of the last record. `data` is
-    padded for `_RECORD_HEAD`.
-
-    This loop runs for every record produced to a compacted topic. It takes nine bytes at once, which hold the fields up
-    to the key length if no varint has more than two; `a` to `e` are the bytes not yet used, `room` those for the key.
-    """
+    padded for `_RECORD_HEAD`."""
     keyless: list[int] = []
     deltas: set[int] = set()
-    length_bits, head_at, previous, end = _LENGTH_BITS, _RECORD_HEAD.unpack_from, -1, 0
-    for index in range(count):
+    index = end = 0
+    while count - index >= _SHORTEST_RUN and (run := _run_at(data, end, count - index)):
+        keyless += () if run.has_keys else range(index, index + run.records)
+        deltas |= run.deltas
+        index, end = index + run.records, run.end
+    return keyless, deltas, _skim_each(data, end, range(index, count), keyless, deltas)
+
+
+class _Run(NamedTuple):
+    """Neighbouring records of one size and one key length. `deltas`: of their timestamps, in zigzag form."""
+
+    records: int
+    has_keys: bool
+    deltas: set[int]
+    end: int
+
+
+def _run_at(data: bytes, start: int, most: int) -> _Run | None:
+    """The run of at most so many records that begins here; None if the run is short.
+
+    Only the first record is checked. Another record belongs to the run if it has the same bytes up to its key, except
+    for the digits of its offset delta and the lowest seven bits of its timestamp delta. A slice whose step is the
+    record size holds the same byte of every record, so no loop visits the records.
+    """
+    length, attributes_at = read_varint(data, start)
+    size = attributes_at + length - start
+    if length < 0 or data[start : start + size * _SHORTEST_RUN : size].count(data[start]) < _SHORTEST_RUN:
+        return None
+    first_delta, has_keys, _ = _skim_record(data, start)
+    delta_at = attributes_at + 1
+    offset_at = read_varint(data, delta_at)[1]
+    key_length_at = read_varint(data, offset_at)[1]
+    varying = delta_at, *range(offset_at, key_length_at)[:9]  # a tenth byte may exceed 64 bits
+    records = min(most, _LONGEST_RUN, (len(data) - start) // size)
+    for position in range(start, read_varint(data, key_length_at)[1]):
+        column = data[position : start + records * size : size]
+        if position in varying:
+            column = column.translate(_WITHOUT_DIGITS)
+        if not column.startswith(column[:1] * records):
+            records = len(column) - len(column.lstrip(column[:1]))
+    if records < _SHORTEST_RUN:
+        return None
+    end = start + records * size
+    deltas = {first_delta & ~0x7F | byte & 0x7F for byte in set(data[delta_at:end:size])}
+    return _Run(records, has_keys, deltas, end)
+
+
+def _skim_each(data: bytes, end: int, indexes: range, keyless: list[int], deltas: set[int]) -> int:
+    """Add the records with these indexes, which follow `end`, to `keyless` and `deltas`. Returns their end.
+
+    This loop runs for most records produced to a compacted topic. It takes nine bytes at once, which hold the fields up
+    to the key length if no varint has more than two; `a` to `e` are the bytes not yet used, `room` those for the key.
+    """
+    length_bits, head_at, previous = _LENGTH_BITS, _RECORD_HEAD.unpack_from, -1
+    for index in indexes:
         low, high, third, delta, a, b, c, d, e = head_at(data, end)
         if low < 0x80:
             size = length_bits[low] + 1
@@ -79,7 +134,7 @@ def _skim(data: bytes, count: int) -> tuple[list[int], set[int], int]:
             keyless += [] if has_key else [index]
         if delta != previous:
             deltas.add(previous := delta)
-    return keyless, deltas, end
+    return end
 
 
 def _skim_record(data: bytes, start: int) -> tuple[int, bool, int]:
