@@ -5,9 +5,12 @@ from __future__ import annotations
 import errno
 import fcntl
 import os
+from collections.abc import Callable
+from functools import cache
 from typing import Final
 
 _UNSUPPORTED: Final = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY)
+_SYNC_FILE_RANGE_WRITE: Final = 2
 
 
 def fsync(descriptor: int, *, data_only: bool = False) -> None:
@@ -36,3 +39,25 @@ def fsync_folder(folder: os.PathLike[str]) -> None:
         fsync(descriptor)
     finally:
         os.close(descriptor)
+
+
+def start_writeback(descriptor: int) -> None:
+    """Let the drive begin to write what a file has in the page cache, so that a later `fsync` has less to wait for.
+
+    Makes nothing durable, and leaves errors to that `fsync`. Does nothing except on Linux.
+    """
+    if (sync_file_range := _sync_file_range()) is not None:
+        sync_file_range(descriptor, 0, 0, _SYNC_FILE_RANGE_WRITE)
+
+
+@cache
+def _sync_file_range() -> Callable[[int, int, int, int], int] | None:
+    """The system call, which Python does not offer."""
+    try:
+        import ctypes
+
+        call = ctypes.CDLL(None).sync_file_range
+    except (ImportError, OSError, AttributeError):
+        return None
+    call.argtypes = ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint
+    return call

@@ -13,7 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl.common.fsync import fsync, fsync_folder
+from logctl.common.fsync import fsync, fsync_folder, start_writeback
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 
 _PARTIAL: Final = re.compile(r"(.+?)(\.[0-9a-f]{16})?\.partial")
@@ -48,7 +48,7 @@ class FolderStore:
                 fsync_folder(folder)
 
     def _write(self, file: BinaryIO, parts: Iterable[bytes]) -> None:
-        """An OSError of `parts` is no fault of the store."""
+        """The drive writes each part while the next one is read. An OSError of `parts` is no fault of the store."""
         unsynced = 0
         for part in chain(parts, [None]):
             with self._faults("written"):
@@ -57,6 +57,8 @@ class FolderStore:
                     file.flush()
                     fsync(file.fileno(), data_only=part is not None)
                     unsynced = 0
+                else:
+                    start_writeback(file.fileno())
 
     def get(self, key: str, position: int = 0, length: int | None = None) -> bytes:
         with self._faults("read", key), (self._root / key).open("rb") as file:

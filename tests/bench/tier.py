@@ -39,7 +39,7 @@ from bench.brokers import BROKERS  # noqa: E402
 from bench.cleaner import recorder  # noqa: E402
 from bench.compare import load  # noqa: E402
 from bench.load import payloads, quantile  # noqa: E402
-from bench.table import Goal, Samples, render  # noqa: E402
+from bench.table import Goal, Samples, in_turn, render  # noqa: E402
 from bench.tier_nodes import Note, TieredBroker  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from confluent_kafka import Producer  # noqa: E402
@@ -73,7 +73,7 @@ def goals_of(row: str) -> tuple[Goal, ...]:
     return (
         Goal(f"read from offset 0, {SHAPES[row].title}: MB/s", f"{row}, read: MB/s", 1.0, at_most=False),
         Goal("the same: broker CPU s/GB", f"{row}, read: CPU s/GB", 1.0, at_most=True),
-        Goal("their upload: MB/s", f"{row}, upload: MB/s", 0, at_most=False),
+        Goal("their upload: MB/s", f"{row}, upload: MB/s", 1.0, at_most=False),
         Goal("1000 records/s meanwhile: p50 ms", f"{row}, produce: p50 ms", 0, at_most=True),
         Goal("the same: p99 ms", f"{row}, produce: p99 ms", 1.0, at_most=True),
     )
@@ -124,9 +124,10 @@ def run_transfers(scratch: Path, rows: list[str], options: argparse.Namespace, s
         for broker in brokers.values():
             broker.create(PACED, 1, {})
             load(broker.node, "singles", PACED, "--seconds", str(WARM_UP_S), "--partitions", "1", "--bytes", "100")
-        for number, row, name in itertools.product(range(options.rounds + 1), rows, brokers):
-            note = recorder(samples if number else warming_up, name)
-            transfer(brokers[name], row, f"{row}{number}", int(options.mb * 1e6 * SHAPES[row].share), note)
+        for number, row in itertools.product(range(options.rounds + 1), rows):
+            for name in in_turn(brokers, number):
+                note = recorder(samples if number else warming_up, name)
+                transfer(brokers[name], row, f"{row}{number}", int(options.mb * 1e6 * SHAPES[row].share), note)
 
 
 def transfer(broker: TieredBroker, row: str, topic: str, size_bytes: int, note: Note) -> None:

@@ -98,6 +98,19 @@ def test_uploads_and_deletions_in_one_folder_may_run_at_once(store: ObjectStore)
         assert set(threads.map(write_and_delete, range(30))) == {b"1"}
 
 
+def test_parts_go_to_the_drive_early_and_are_flushed_before_the_object_appears(
+    store: ObjectStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def note_flush(descriptor: int, data_only: bool) -> None:
+        calls.append([one.key for one in store.objects("") if one.key == KEY])
+
+    calls: list[object] = []
+    monkeypatch.setattr("logctl.tier.folder_store.start_writeback", lambda descriptor: calls.append("writeback"))
+    monkeypatch.setattr("logctl.tier.folder_store.fsync", note_flush)
+    store.put(KEY, [b"1", b"2"], 2)
+    assert calls == ["writeback", "writeback", []]
+
+
 def test_the_probe_leaves_nothing_behind(store: ObjectStore) -> None:
     probe(store)
     assert list(store.objects("")) == []

@@ -6,15 +6,21 @@ Each step begins when the one before is seen to be complete. A failed put is rep
 bucket that is away for hours leaves one unfinished segment. Only records below the last stable offset are uploaded,
 and only once the scrub has checked the log's abort index. A log that is known to have other records than the store
 uploads nothing, so that the store does not get segments of two logs.
+
+The following segment is inspected during a put, so that the store does not wait for the processor. Nothing is published
+or reported about that segment before its turn.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
 from logctl.engine.log.config import LogConfig
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.scrub import Suspicion
 from logctl.engine.log.segment_export import DamagedExport, ExportedIndexes, SegmentExport
@@ -41,6 +47,17 @@ class _Upload(NamedTuple):
     indexes: dict[IndexKind, bytes]
 
 
+@dataclass
+class _Inspection:
+    """`source`: the log, and its count of truncations. `indexes`: the result, once the job has ended."""
+
+    export: SegmentExport
+    due: tuple[Segment, int]
+    source: tuple[Log, int]
+    job: PooledJob[ExportedIndexes]
+    indexes: ExportedIndexes | None = None
+
+
 class Uploader:
     def __init__(self, partition: TieredPartition) -> None:
         self.fault = partition.new_fault("Uploading")
@@ -52,6 +69,10 @@ class Uploader:
         """The log that the current segment is from, and its count of truncations."""
         self._job: PooledJob[Any] | None = None
         self._upload: _Upload | None = None
+        self._awaited: SegmentExport | None = None
+        """The current segment, while `_job` inspects it."""
+        self._following: _Inspection | None = None
+        """Of the segment behind the current one."""
         self._conflict: tuple[OtherRecords, Log, int] | None = None
         """With the log that it is about, and its count of truncations."""
 
@@ -81,15 +102,44 @@ class Uploader:
             self.cancel()  # another leader has taken it for abandoned
         if self._upload is not None:
             self._job = self._tier.uploads.submit(partial(self._put, self._upload), self._uploaded, self._failed)
-        elif (due := self._next_segment(now_ms)) is None:
+            self._inspect_following(self._upload, now_ms)
+        elif (due := self._due_segment(self._partition.remote.end_offset, now_ms)) is None:
             self.stop()
         elif (conflict := self._open_conflict(known)) is not None:
             self.fault.failed(conflict, now_ms)
         else:
-            log = self._partition.replica.log
-            export, self._source = log.tiering.export(*due), (log, log.cut_count)
-            self.waiting_since_ms = now_ms if self.waiting_since_ms < 0 else self.waiting_since_ms
-            self._job = self._tier.uploads.submit(export.inspect, partial(self._inspected, export), self._failed)
+            self._begin(due, now_ms)
+
+    def _begin(self, due: tuple[Segment, int], now_ms: int) -> None:
+        """Make this segment the current one. Raises DiskFault."""
+        log, inspection = self._partition.replica.log, self._following
+        if inspection is None or (inspection.due, inspection.source) != (due, (log, log.cut_count)):
+            self._drop_following()
+            inspection = self._inspect(due)
+        self._following = None
+        self._awaited, self._source, self._job = inspection.export, inspection.source, inspection.job
+        self.waiting_since_ms = now_ms if self.waiting_since_ms < 0 else self.waiting_since_ms
+        if inspection.indexes is not None:
+            self._inspected(inspection.export, inspection.indexes)
+
+    def _inspect(self, due: tuple[Segment, int]) -> _Inspection:
+        """Submit the job. Raises DiskFault."""
+        log = self._partition.replica.log
+        export = log.tiering.export(*due)
+        done, failed = partial(self._inspected, export), partial(self._inspection_failed, export)
+        return _Inspection(export, due, (log, log.cut_count), self._tier.uploads.submit(export.inspect, done, failed))
+
+    def _inspect_following(self, upload: _Upload, now_ms: int) -> None:
+        """Does nothing while puts fail, or jobs wait for a thread."""
+        if not self.fault.message and not self._tier.uploads.queued:
+            with suppress(DiskFault):  # reported in the segment's turn
+                due = self._due_segment(upload.segment.end_offset, now_ms)
+                self._following = None if due is None else self._inspect(due)
+
+    def _drop_following(self) -> None:
+        if self._following is not None:
+            self._following.job.is_cancelled = True
+            self._following = None
 
     def note_conflict(self, error: OtherRecords) -> None:
         """Begin no upload until the contradicting segment is deleted, or the log is truncated."""
@@ -113,6 +163,7 @@ class Uploader:
     def cancel(self) -> None:
         """Give the current segment up. A running job does that when it ends."""
         self._source = None
+        self._drop_following()
         if self._job is not None:
             self._job.is_cancelled = True
         elif self._upload is not None:
@@ -127,9 +178,9 @@ class Uploader:
             return False
         return self._upload is None or self._upload.segment.end_offset > self._partition.remote.end_offset
 
-    def _next_segment(self, now_ms: int) -> tuple[Segment, int] | None:
+    def _due_segment(self, offset: int, now_ms: int) -> tuple[Segment, int] | None:
         replica = self._partition.replica
-        found = replica.log.tiering.closed_segment_at(self._partition.remote.end_offset)
+        found = replica.log.tiering.closed_segment_at(offset)
         if found is None or found[1] > replica.last_stable_offset or not replica.is_established:
             return None
         if not self._tier.broker.scrubber.ensure_checked(replica):
@@ -137,8 +188,19 @@ class Uploader:
             return None
         return found if is_due(replica.log, found[0], self._tier.broker.wall.at(now_ms)) else None
 
+    def _inspection_failed(self, export: SegmentExport, error: LogctlError) -> None:
+        if self._following is not None and self._following.export is export:
+            self._following = None
+        if export is self._awaited:
+            self._awaited = None
+            self._failed(error)
+
     def _inspected(self, export: SegmentExport, found: ExportedIndexes) -> None:
-        self._job = None
+        if self._following is not None and self._following.export is export:
+            self._following.indexes = found
+        if export is not self._awaited:
+            return
+        self._job = self._awaited = None
         self._partition.wake()
         if not self._is_wanted():
             return
@@ -188,6 +250,7 @@ class Uploader:
 
     def _failed(self, error: LogctlError) -> None:
         job, self._job = self._job, None
+        self._drop_following()  # the result would be old when the store works again
         self._partition.wake()
         if job is not None and job.is_cancelled:
             self.cancel()

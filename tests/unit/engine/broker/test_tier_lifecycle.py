@@ -13,6 +13,7 @@ from logctl.engine.broker.request import Peer
 from logctl.engine.broker.tiering import metadata_reader, remote_log
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.log.remote_part import MARK
+from logctl.engine.log.segment_export import SegmentExport
 from logctl.tier.events import SegmentState
 from logctl.tier.names import METADATA_TOPIC, TierTask
 from logctl.tier.objects import LOG, key_of
@@ -273,6 +274,62 @@ def test_a_damaged_local_segment_is_not_uploaded(node):
     node.run(INTERVAL_MS)
     assert starts(node) == (0, 3, [0])
     assert "checksum" in node.state().failures[0].message
+
+
+def begin_put(node):
+    """Close two segments. Returns the held jobs: the put of the first segment, and the inspection of the second."""
+    node.tiered()
+    node.holds_jobs = True
+    node.write(7)
+    node.jobs.run_next()
+    node.run()
+    put, inspection = node.jobs
+    node.jobs.clear()
+    node.holds_jobs = False
+    return put, inspection
+
+
+def end_jobs(node, *jobs):
+    for job in jobs:
+        node.jobs.append(job)
+        node.run()
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_the_following_segment_is_inspected_during_a_put_and_only_then(node, monkeypatch, order):
+    jobs = begin_put(node)
+    monkeypatch.delattr(SegmentExport, "inspect")
+    end_jobs(node, *jobs[::order])
+    assert (starts(node), node.state().failures, len(node.read())) == ((0, 6, [0, 3]), [], 7)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_damage_of_the_following_segment_is_reported_in_its_turn(node, order):
+    jobs = begin_put(node)
+    node.log().segments[1].file().pwritev([b"x"], 100)
+    first, second = jobs[::order]
+    end_jobs(node, first)
+    assert node.state().failures == []
+    end_jobs(node, second)
+    assert starts(node) == (0, 3, [0])
+    assert "checksum" in node.state().failures[0].message
+
+
+def test_the_following_segment_is_inspected_again_after_an_outage_of_the_store(node):
+    put, inspection = begin_put(node)
+    node.store.is_away = True
+    end_jobs(node, inspection, put)
+    node.log().segments[1].file().pwritev([b"x"], 100)
+    node.store.is_away = False
+    node.run(INTERVAL_MS)
+    assert starts(node) == (0, 3, [0])
+
+
+def test_a_crash_during_a_put_leaves_nothing_of_the_following_segment(node):
+    end_jobs(node, begin_put(node)[1])
+    node.crash()
+    node.run(INTERVAL_MS)
+    assert (starts(node), len(node.read())) == ((0, 6, [0, 3]), 7)
 
 
 def test_a_foreign_record_in_the_metadata_topic_is_skipped(node):
