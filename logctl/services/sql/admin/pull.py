@@ -1,4 +1,4 @@
-"""Pull queries: KSQL's spellings in an ad-hoc query, and the records that a condition on the key leaves to be read.
+"""Pull queries: the records that a condition on the key leaves to be read.
 
 A lookup must give the row that a scan gives, and any producer may choose partitions in its own way. So the partition
 that Kafka's hash gives a key is trusted only where a query of the SQL service places the keys, in a topic that was
@@ -25,26 +25,12 @@ from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.column_types import INTEGER_BITS
 from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
-from logctl.services.sql.model.ksql.pull_text import pull_query_text
 from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION
-from logctl.services.sql.model.ksql.script import lexemes
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 _KEYS_MAX: Final = 100
 _CHECKED_KEYS: Final = 32
 """Of each chunk."""
-
-
-def in_duckdb_spelling(text: str, declared: Callable[[str], SqlRelation | None]) -> str:
-    """KSQL's spellings count in an ad-hoc query that names a stream or table. Backticks count in any ad-hoc query."""
-    rewritten = pull_query_text(text)
-    if rewritten == text:
-        return text
-    is_ksql = any(
-        lexeme.kind == "backticks" or (lexeme.kind in ("word", "quoted") and declared(lexeme.text.strip('"')))
-        for lexeme in lexemes(text)
-    )
-    return rewritten if is_ksql else text
 
 
 def wanted_keys(database: duckdb.DuckDBPyConnection, relation: SqlRelation, table: TableReference) -> set[bytes] | None:

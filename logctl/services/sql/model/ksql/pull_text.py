@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import islice
 from typing import Final
 
+from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import quote_name, quote_text
 from logctl.services.sql.model.ksql.script import Lexeme, lexemes
 
@@ -18,6 +19,18 @@ _KSQL_SYNTAX: Final = {
     "CAST": re.compile(r" AS (ARRAY|MAP|STRUCT) < "),
 }
 """By the word before a parenthesis: what only KSQL has directly inside the parentheses."""
+
+
+def in_duckdb_spelling(text: str, declared: Callable[[str], SqlRelation | None]) -> str:
+    """KSQL's spellings count in an ad-hoc query that names a stream or table. Backticks count in any ad-hoc query."""
+    rewritten = pull_query_text(text)
+    if rewritten == text:
+        return text
+    is_ksql = any(
+        lexeme.kind == "backticks" or (lexeme.kind in ("word", "quoted") and declared(lexeme.text.strip('"')))
+        for lexeme in lexemes(text)
+    )
+    return rewritten if is_ksql else text
 
 
 def pull_query_text(text: str) -> str:
