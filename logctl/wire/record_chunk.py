@@ -46,6 +46,15 @@ class BinaryColumn(NamedTuple):
         lengths = np.where(self.is_present, np.diff(self.bounds), -1)
         return self.gathered(self.data, self.bounds[:-1][is_kept], lengths[is_kept])
 
+    def sliced(self, first: int, end: int) -> BinaryColumn:
+        """Return the rows from `first` up to `end`, exclusive, without copying their data."""
+        bounds = self.bounds[first : end + 1]
+        return BinaryColumn(bounds - bounds[0], self.data[bounds[0] : bounds[-1]], self.is_present[first:end])
+
+    def row(self, number: int) -> bytes:
+        """Return the bytes of a row that is not null."""
+        return self.data[self.bounds[number] : self.bounds[number + 1]].tobytes()
+
     def to_list(self) -> list[bytes | None]:
         data = self.data.tobytes()
         spans = zip(pairwise(self.bounds.tolist()), self.is_present.tolist(), strict=True)

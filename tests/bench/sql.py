@@ -5,7 +5,8 @@
 Orders are JSON objects of 200 bytes in 4 partitions, of 1,000 customers. Every engine computes the count and the sum of
 the paid orders of each customer, and its result is checked. CPU time is that of the engine, without the node:
 
-  adhoc        the whole command with its start, the pipeline of kcat, jq and awk (one run), and Flink's warm JVM
+  adhoc        the whole command with its start, in turn with the pipeline of kcat, jq and awk; and Flink's warm JVM
+  masked       the same command with a masking rule for one field, in turn with the command without the rule
   avro         the same query on the same orders in Avro
   large        the query on ten times the records (one run); the time per record is without the start
   continuous   the SQL service and Flink's warm JVM, from CREATE TABLE until the committed result is complete
@@ -39,7 +40,7 @@ sys.path[:1] = [str(HERE.parents[1]), str(HERE.parent)]
 import fastavro  # noqa: E402
 from bench import process  # noqa: E402
 from bench.brokers import broker  # noqa: E402
-from bench.table import Goal, render  # noqa: E402
+from bench.table import Goal, in_turn, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition  # noqa: E402
 from support.clients.transaction_requests import produce_error  # noqa: E402
@@ -50,7 +51,7 @@ from support.clusters.sql_service import SqlServiceProcess  # noqa: E402
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData  # noqa: E402
 from logctl.wire.records import NewRecord, build_batch  # noqa: E402
 
-PARTS = ("adhoc", "avro", "large", "continuous", "latency")
+PARTS = ("adhoc", "masked", "avro", "large", "continuous", "latency")
 PARTITIONS = 4
 CUSTOMERS = 1000
 RECORD_BYTES = 200
@@ -71,6 +72,7 @@ AWK = '{n[$1]++; total[$1] += $2} END {for (key in n) printf "%s,%.0f,%.0f\\n", 
 BESIDE_JQ = "ad-hoc query, beside kcat and jq: records/CPU s"
 BESIDE_FLINK = "ad-hoc query, beside Flink: records/CPU s"
 ADHOC_TIME = "ad-hoc query: s"
+MASKED_COST = "ad-hoc query with --mask, beside the query without: CPU s"
 AVRO_RATE = "ad-hoc query on Avro: records/CPU s"
 LARGE_COST = "ten times the records: CPU time per record, as a multiple"
 LARGE_MEMORY = "ten times the records: MiB"
@@ -81,6 +83,7 @@ GOALS = [
     Goal(BESIDE_JQ, BESIDE_JQ, 5, at_most=False),
     Goal(BESIDE_FLINK, BESIDE_FLINK, 3, at_most=False),
     Goal(ADHOC_TIME, ADHOC_TIME, 0, at_most=True),
+    Goal(MASKED_COST, MASKED_COST, 2, at_most=True),
     Goal(AVRO_RATE, AVRO_RATE, 0, at_most=False),
     Goal(LARGE_COST, LARGE_COST, 1.2, at_most=True, ratio=False),
     Goal(LARGE_MEMORY, LARGE_MEMORY, 512, at_most=True, ratio=False),
@@ -162,19 +165,29 @@ class SqlBenchmark:
 
     def adhoc(self) -> None:
         expected, records = self._orders, self._options.records
-        for _ in range(self._options.rounds):
-            done = self._ask("orders").check(expected)
-            self.samples[ADHOC_TIME]["logctl"].append(done.wall_s)
-            for quantity in (BESIDE_JQ, BESIDE_FLINK):
-                self.samples[quantity]["logctl"].append(records / done.cpu_s)
         pipeline = 'kcat -C -b "$0" -t orders -e -q | jq -r "$1" | awk "$2"'
-        done = self._run("sh", "-c", pipeline, self._address, JQ, AWK).check(expected)
-        self.samples[BESIDE_JQ]["peer"].append(records / done.cpu_s)
+        commands = {
+            "logctl": partial(self._ask, "orders"),
+            "peer": partial(self._run, "sh", "-c", pipeline, self._address, JQ, AWK),
+        }
+        for number in range(self._options.rounds):
+            for engine in in_turn(commands, number):
+                done = commands[engine]().check(expected)
+                self.samples[BESIDE_JQ][engine].append(records / done.cpu_s)
+                if engine == "logctl":
+                    self.samples[ADHOC_TIME][engine].append(done.wall_s)
+                    self.samples[BESIDE_FLINK][engine].append(records / done.cpu_s)
         for run in range(0 if self._options.without_flink else 1 + self._options.rounds):
             before_s = self._flink.cpu_s()
             self._ask("orders", *self._flink_flags).check(expected)
             if run:  # the first run warms the JVM
                 self.samples[BESIDE_FLINK]["peer"].append(records / (self._flink.cpu_s() - before_s))
+
+    def masked(self) -> None:
+        expected, flags = self._orders, {"logctl": ("--mask", "value:$.note"), "peer": ()}
+        for number in range(self._options.rounds):
+            for side in in_turn(flags, number):
+                self.samples[MASKED_COST][side].append(self._ask("orders", *flags[side]).check(expected).cpu_s)
 
     def avro(self) -> None:
         with running_registry() as registry:

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+import numpy as np
+
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_fields import KEY, VALUE, parse_field
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from logctl.admin.records.record_view import RecordView
     from logctl.schemas.codecs.codec import RegisteredCodec
     from logctl.services.sql.admin.answer import SqlOptions
+    from logctl.services.sql.admin.mask_templates import PayloadRule
 
 MASKED_WHOLE: Final = MASK.encode()
 MASKED_WHOLE_REASON: Final = (
@@ -85,18 +88,17 @@ class ChunkMasker:
         return chunk._replace(keys=keys, values=values), found
 
     def _column(
-        self, part: str, payloads: BinaryColumn, rule: Callable[[bytes | None], bytes | None]
+        self, part: str, payloads: BinaryColumn, rule: PayloadRule
     ) -> tuple[BinaryColumn, MaskedSchemas | None]:
         if part not in self._parts:
             return payloads, None
-        rows = payloads.to_list()
-        if (
-            part in self.whole_parts
-            or not (self._codecs.has_registry or self._files)
-            or not any(map(_has_schema_id, rows))
-        ):
-            return BinaryColumn.from_list([rule(payload) for payload in rows]), None
-        schemas, has_plain_json = self._schemas(), False
+        if part in self.whole_parts:
+            return BinaryColumn.from_list([rule(payload) for payload in payloads.to_list()]), None
+        if not ((self._codecs.has_registry or self._files) and _has_schema_ids(payloads)):
+            from logctl.services.sql.admin.mask_templates import masked_column
+
+            return masked_column(payloads, rule), None
+        rows, schemas, has_plain_json = payloads.to_list(), self._schemas(), False
         paths: dict[int, set[FieldPath]] = {}
         for row, document in enumerate(schemas.to_json(payloads).documents.to_list()):
             payload = rows[row]
@@ -113,9 +115,7 @@ class ChunkMasker:
         columns = {schema_id: schemas.columns_of_id(schema_id, places) for schema_id, places in paths.items()}
         return BinaryColumn.from_list(rows), MaskedSchemas(columns, has_plain_json)
 
-    def _with_schema(
-        self, payload: bytes, document: bytes, rule: Callable[[bytes | None], bytes | None]
-    ) -> tuple[bytes, list[FieldPath]]:
+    def _with_schema(self, payload: bytes, document: bytes, rule: PayloadRule) -> tuple[bytes, list[FieldPath]]:
         """`document`: SQL's JSON of the payload. Returns the masked payload and its masked places."""
         from logctl.common.files import exact_json
 
@@ -148,6 +148,11 @@ class ChunkMasker:
 
 def _has_schema_id(payload: bytes | None) -> bool:
     return payload is not None and len(payload) >= _HEADER_BYTES and payload[0] == 0
+
+
+def _has_schema_ids(payloads: BinaryColumn) -> bool:
+    """Whether `_has_schema_id` holds for any payload."""
+    return not payloads.data[payloads.bounds[:-1][np.diff(payloads.bounds) >= _HEADER_BYTES]].all()
 
 
 def _with_masks_of(shown: Any, document: Any) -> Any:

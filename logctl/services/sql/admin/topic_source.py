@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple, Protocol
 
 import duckdb
+import numpy as np
 
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans, sample_spans
@@ -75,7 +76,10 @@ def unreadable_failure(topic: str, unreadable: RecordCount) -> OperationFailed:
 
 
 def rows_masked_whole(reads: AdhocReads, chunk: RecordChunk) -> list[int]:
-    return [row for row, value in enumerate(chunk.values.to_list() if reads.has_masks else ()) if value == MASKED_WHOLE]
+    if not reads.has_masks:
+        return []
+    rows = np.flatnonzero(np.diff(chunk.values.bounds) == len(MASKED_WHOLE))
+    return [row for row in rows.tolist() if chunk.values.row(row) == MASKED_WHOLE]
 
 
 def offset_count(spans: TopicSpans) -> int:

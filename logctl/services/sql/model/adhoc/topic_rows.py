@@ -172,7 +172,7 @@ class TopicRows:
         needed = self.fields.lower_names | {column.field.lower() for column in self.layout.fields}
         replaced, is_first = {}, True
         for row in list(reasons):
-            document = documents.data[documents.bounds[row] : documents.bounds[row + 1]].tobytes()
+            document = documents.row(row)
             if (sound := repaired(document)) is None:
                 reasons[row], is_first = why_unreadable(document) if is_first else NOT_AN_OBJECT, False
             elif names := [name for name in sound.damage if self.fields.needs_all or name.lower() in needed]:
@@ -241,7 +241,7 @@ class TopicRows:
     def _inspect(
         self, chunk: RecordChunk, documents: BinaryColumn, row: int, replaced: dict[int, bytes | None]
     ) -> None:
-        document = documents.data[documents.bounds[row] : documents.bounds[row + 1]].tobytes()
+        document = documents.row(row)
         parsed = parse_object(document)
         if parsed is None:
             replaced[row] = None
