@@ -56,6 +56,7 @@ if TYPE_CHECKING:
 
 _LENGTH: Final = Struct(">i")
 _REQUEST_BYTES_MIN: Final = 8
+PRODUCE: Final = 0
 OFFSET_COMMIT: Final = 8
 HEARTBEAT: Final = 12
 DELAYED_MAX: Final = 1000
@@ -376,7 +377,7 @@ class Connection:
             server.metrics.connections_cut += 1
             self.close()
         elif answer is PARKED:
-            self.parked = request
+            self._park(request)
         elif answer is not NO_RESPONSE:
             self.place(request, answer)
         if server.log_request(request):
@@ -390,6 +391,12 @@ class Connection:
             from logctl.engine.broker.groups.heartbeat_path import learn
 
             self.heartbeat = learn(bytes(view[start - 4 : stop]), request, answer, server.broker)
+
+    def _park(self, request: Request[Any]) -> None:
+        self.parked = request
+        if request.api_key == PRODUCE and request.body.transactional_id is None:  # appended in portions
+            self.path.forget()  # a later portion may be refused
+            self.pause()  # with acks=0 the peer may close at once, and its batches must still be appended
 
     def forget_paths(self) -> None:
         """The peer's permissions may have changed: its next requests take the general path, which checks them."""

@@ -298,13 +298,18 @@ class Server:
                 self._lose_directory(replica.log, fault)
 
     def _deliver(self) -> None:
-        """Place the answers of parked requests and let their connections go on."""
+        """Place the answers of parked requests and let their connections go on. None closes the connection."""
         outbox = self.broker.outbox[:]
         self.broker.outbox.clear()
         for request, response in outbox:
             connection = self.connections.get(request.peer.connection_id)
-            if connection is not None and connection.parked is request:
-                connection.parked = None
+            if connection is None or connection.parked is not request:
+                continue
+            connection.parked = None
+            if response is None:
+                self.metrics.connections_cut += 1
+                connection.close()
+            else:
                 connection.place(request, response)
                 connection.resume()
 

@@ -10,12 +10,17 @@ leader (KIP-951).
 The first batch of a transaction in a partition waits until the transaction coordinator has verified the partition
 (`transactions/verifier.py`); from version 12 on that adds the partition to the transaction (KIP-890).
 
+A request to very many partitions is appended in portions, with other connections served in between. Its own connection
+is muted meanwhile, so the batches of a producer stay in order. Two kinds are appended at once: transactional requests,
+because a marker could end the transaction between verification and append, and all requests on a node with a quota of
+request time, which counts only the handler's call.
+
 `__remote_log_metadata` also needs CLUSTER_ACTION, because its records make brokers delete data.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -24,6 +29,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.engine.broker.partition_lookup import leader_of, replica_of, topic_name
 from logctl.engine.broker.partitions.delayed_produce import AfterReplication, DelayedProduce
 from logctl.engine.broker.partitions.pending_writes import AfterAppend, Lost
+from logctl.engine.broker.partitions.purgatory import PortionedOperation
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.engine.broker.request_codec import answer_parts
@@ -68,6 +74,10 @@ _SAYS_NOTHING_OF_THE_LOG: Final = {
 """Refusals that leave the log start offset out; all others have it in Apache Kafka."""
 _ZSTD: Final = 4
 _ZSTD_FROM: Final = 7
+_PORTION: Final = 512
+"""Appends in one tick: about ten milliseconds."""
+_FIRST_APPEND: Final = 16
+"""The appends that one counts as if it has to open the log or to create the segment file."""
 
 
 class ProduceOutcome(NamedTuple):
@@ -89,9 +99,23 @@ def handle(broker: Broker, request: Request[ProduceRequest], now_ms: int) -> Ans
         _check_transactional(broker, request)
     check = None if body.transactional_id is None else _transaction_check(broker, request, body.transactional_id)
     if check is not None and check.start():
-        _park(broker, request, check)
+        _copy_batches(body)
+        check.on_done = partial(_append_verified, broker, request, check)
         return PARKED
-    outcomes = _produce_all(broker, request, check, now_ms)
+    if check is None and broker.client_quotas.time is None and _exceeds_a_portion(broker, body):
+        _copy_batches(body)
+        broker.waiting.park(PortionedOperation(request, _produce_in_portions(broker, request), broker.waiting, now_ms))
+        return PARKED
+    return _answer(broker, request, _produce_all(broker, request, check, now_ms), now_ms)
+
+
+def _answer(
+    broker: Broker,
+    request: Request[ProduceRequest],
+    outcomes: list[tuple[TopicProduceData, list[ProduceOutcome]]],
+    now_ms: int,
+) -> Answer:
+    body = request.body
     flat = [outcome for _, several in outcomes for outcome in several]
     if body.acks == -1 and any(one.replica is not None and one.replica.is_shared for one in flat):
         return _add_delayed(broker, request, outcomes, now_ms)
@@ -115,6 +139,59 @@ def _produce_all(
     ]
 
 
+def _exceeds_a_portion(broker: Broker, body: ProduceRequest) -> bool:
+    count = sum(len(topic.partition_data) for topic in body.topic_data)
+    if count * _FIRST_APPEND <= _PORTION or count > _PORTION:
+        return count > _PORTION
+    return sum(_cost(broker, topic, data) for topic in body.topic_data for data in topic.partition_data) > _PORTION
+
+
+def _cost(broker: Broker, topic: TopicProduceData, data: PartitionProduceData) -> int:
+    """The share of a portion that this batch takes."""
+    replica = broker.replicas.get(topic.name, data.index) or broker.replicas.get_by_id(topic.topic_id, data.index)
+    return 1 if replica is None or (replica.awake and replica.log.active.exists) else _FIRST_APPEND
+
+
+def _produce_in_portions(broker: Broker, request: Request[ProduceRequest]) -> Iterator[None]:
+    """Append a portion in each step. The last step responds, when all batches are written."""
+    outcomes: list[tuple[TopicProduceData, list[ProduceOutcome]]] = []
+    appended: list[tuple[list[ProduceOutcome], int, int, int]] = []
+    spent, now_ms = 0, broker.clock()
+    for topic in request.body.topic_data:
+        outcomes.append((topic, several := []))
+        for data in topic.partition_data:
+            if spent >= _PORTION:
+                yield
+                spent, now_ms = 0, broker.clock()
+            spent += _cost(broker, topic, data)
+            several.append(_produce(broker, request, topic, data, None, now_ms))
+            if (replica := several[-1].replica) is not None:
+                appended.append((several, len(several) - 1, replica.leader_epoch, replica.discard_count))
+    staged = broker.appends.staged
+    while staged and staged is broker.appends.staged:  # a write replaces the list
+        yield
+    for several, number, leader_epoch, discard_count in appended:
+        outcome = several[number]
+        if code := _error_since_append(outcome, request.body.acks, leader_epoch, discard_count):
+            several[number] = ProduceOutcome(_kept(broker, request, outcome, WireError(code)), None, waits=False)
+    broker.reply(request, _answer(broker, request, outcomes, broker.clock()))
+
+
+def _error_since_append(outcome: ProduceOutcome, acks: int, leader_epoch: int, discard_count: int) -> int:
+    """The error code of a batch of an earlier tick, given what its replica had then; 0 if it may be acknowledged."""
+    replica = outcome.replica
+    assert replica is not None
+    if replica.fenced or replica.discard_count != discard_count:
+        return errors.KAFKA_STORAGE_ERROR
+    if acks != -1:
+        return errors.NONE
+    if replica.refusal or replica.leader_epoch != leader_epoch:
+        return replica.refusal or errors.NOT_LEADER_OR_FOLLOWER
+    if replica.short_of_isr and replica.high_watermark <= outcome.last_offset:
+        return errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+    return errors.NONE
+
+
 def _transaction_check(broker: Broker, request: Request[ProduceRequest], transactional_id: str) -> ProduceCheck:
     """With the transactional batches that will not be refused anyway."""
     from logctl.engine.broker.transactions.produce_check import ProduceCheck
@@ -131,12 +208,11 @@ def _transaction_check(broker: Broker, request: Request[ProduceRequest], transac
     return check
 
 
-def _park(broker: Broker, request: Request[ProduceRequest], check: ProduceCheck) -> None:
-    """The batches are copied, because the receive buffer is used again after this tick."""
-    for topic in request.body.topic_data:
+def _copy_batches(body: ProduceRequest) -> None:
+    """Keep the batches of a parked request: the receive buffer is used again after this tick."""
+    for topic in body.topic_data:
         for data in topic.partition_data:
             data.records = data.records and memoryview(bytearray(data.records))
-    check.on_done = partial(_append_verified, broker, request, check)
 
 
 def _append_verified(broker: Broker, request: Request[ProduceRequest], check: ProduceCheck) -> None:

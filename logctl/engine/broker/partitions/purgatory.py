@@ -11,7 +11,7 @@ responses that are decided.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from heapq import heapify, heappop, heappush
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final
@@ -81,6 +81,24 @@ class DelayedOperation(Watcher):
     def give_up(self, now_ms: int) -> None:
         """The deadline has come: answer with what there is."""
         raise NotImplementedError
+
+
+class PortionedOperation(DelayedOperation):
+    """A request with much work, which takes one of its `steps` in each tick. The last step responds."""
+
+    __slots__ = ("_steps", "_waiting")
+
+    def __init__(
+        self, request: Request[Any], steps: Iterator[None], waiting: DelayedOperationPurgatory, now_ms: int
+    ) -> None:
+        super().__init__(request, (), now_ms + 1)
+        self._steps = steps
+        self._waiting = waiting
+
+    def give_up(self, now_ms: int) -> None:
+        for _ in self._steps:
+            self._waiting.park(PortionedOperation(self.request, self._steps, self._waiting, now_ms))
+            return
 
 
 class DelayedOperationPurgatory:

@@ -64,6 +64,7 @@ class Replica(WatchKey):
         "awake",
         "closed_at",
         "closed_bytes",
+        "discard_count",
         "durable",
         "epoch_start",
         "flush_every_batch",
@@ -136,6 +137,8 @@ class Replica(WatchKey):
         self.refusal = errors.NOT_LEADER_OR_FOLLOWER
         self.is_held = False
         """This node is the leader, but serves nothing yet (`tiering/continuation.py`)."""
+        self.discard_count = 0
+        """How often staged batches did not reach the file."""
         self.flush_every_batch = flush_every_batch
         self._appends = appends
         self._waiting = waiting
@@ -390,6 +393,7 @@ class Replica(WatchKey):
     def discarded(self) -> None:
         """The staged batches did not reach the file and are forgotten."""
         self._staged = False
+        self.discard_count += 1
         self.log.appender.discard_staged()
         if self._pending_batches is not None:
             lost = WireError(errors.KAFKA_STORAGE_ERROR, "The batch could not be written to disk")
