@@ -54,7 +54,7 @@ _BESIDE_THE_LOG: Final = (".index", ".timeindex", ".txnindex")
 _END: Final = 1 << 63
 _CHECKED_EPOCHS: Final = 4
 _FIRST: Final = f"{0:020d}"
-_OF_A_BARE_LOG: Final = frozenset((METADATA_FILE, EPOCHS_FILE, f"{_FIRST}.log"))
+OF_A_BARE_LOG: Final = frozenset((METADATA_FILE, EPOCHS_FILE, f"{_FIRST}.log"))
 
 
 @dataclass(slots=True)
@@ -110,7 +110,7 @@ class Recovery:
         set aside return if they fit. Raises DiskFault."""
         self._flushed_end = recovery_point
         names = self._disk.listdir(self._path)
-        is_bare = _OF_A_BARE_LOG.issuperset(names) and not log_start_offset
+        is_bare = OF_A_BARE_LOG.issuperset(names) and not log_start_offset
         names = self._names = names if is_bare else self._tidy(names)
         segments = self._segments(names)
         new = not segments

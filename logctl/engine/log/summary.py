@@ -13,7 +13,7 @@ from logctl.engine.log.gaps import segment_bases
 from logctl.engine.log.retention import is_expired
 from logctl.wire.records import HEADER_BYTES, MAGIC, read_header
 
-_ORDINARY: Final = re.compile(rf"\d{{20}}\.(log|index|timeindex|txnindex|snapshot)|{METADATA_FILE}|{EPOCHS_FILE}")
+ORDINARY_FILE: Final = re.compile(rf"\d{{20}}\.(log|index|timeindex|txnindex|snapshot)|{METADATA_FILE}|{EPOCHS_FILE}")
 _UNKNOWN: Final = -1
 
 
@@ -35,7 +35,7 @@ def summarize(disk: Disk, path: str, start_offset: int) -> LogSummary:
     """Raises DiskFault."""
     names = disk.listdir(path)
     bases = segment_bases(names)
-    if not bases or not all(map(_ORDINARY.fullmatch, names)) or (len(bases) > 1 and bases[1] <= start_offset):
+    if not bases or not all(map(ORDINARY_FILE.fullmatch, names)) or (len(bases) > 1 and bases[1] <= start_offset):
         return LogSummary(len(bases))
     paths = [f"{path}/{base:020d}.log" for base in bases]
     first = disk.open(paths[0]).pread(HEADER_BYTES, 0)

@@ -70,6 +70,8 @@ class LogDir:
         """It gets no new partitions (`cordoned.log.dirs`)."""
         self.is_synced = False
         """What an unclean stop left in it is known to be durable."""
+        self.intact: set[LogPosition] = set()
+        """The logs that an unclean stop has left as an orderly stop would have."""
         self.held = 0
         """Replicas that live in it."""
         self.notes: list[str] = []
@@ -133,13 +135,14 @@ class LogDir:
         )
 
     def is_cut_short(self, place: LogPosition, end_offset: int) -> bool:
-        """Whether a log lacks something that an orderly stop had left."""
-        return self.clean and end_offset < self.recovery_point(place)
+        """Whether a log lacks something that an orderly stop had left, or that it still had at the start."""
+        return (self.clean or place in self.intact) and end_offset < self.recovery_point(place)
 
     def forget(self, place: LogPosition, *, is_lost: bool = False) -> None:
         """The log is gone. `is_lost`: its recovery point and high watermark stay in the files, so that a start before
         the controller knows of the loss finds the loss again."""
         self.needs_whole_checkpoint = True
+        self.intact.discard(place)
         for offsets in (self._recovery_points, self._marks, self._compacted):
             offsets.pop(place, None)
         for name in (LOG_START_OFFSETS, COMPACTED) if is_lost else _FILES:

@@ -4,7 +4,8 @@ Theory of operation. A node may hold thousands of partitions of which few are in
 is first used, where that is safe:
 
 - after a clean shutdown: the checkpoints have its start and end, and nothing needs recovery;
-- while nothing was ever written to it: its folder holds no segment.
+- while nothing was ever written to it: its folder holds no segment;
+- after a crash, if a check finds it intact and ending at its recovery point (`log/intact.py`).
 
 What a crash may have left half written, or an earlier recovery has set aside, is opened, and thereby recovered, before
 the node serves. So are the logs of coordinators, which are read at once.
@@ -32,6 +33,7 @@ from logctl.engine.log.directory import METADATA_FILE, prepare, read_topic_id
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import UNDEFINED, LeaderEpochs
+from logctl.engine.log.intact import has_epochs_of, intact_tail
 from logctl.engine.log.log import Log
 from logctl.engine.log.restored_segments import set_aside_bases
 from logctl.engine.log.segment import OpenFiles
@@ -135,16 +137,27 @@ class LogLoader:
             self._log_event("recovery", note)
         return known not in (None, topic_id)
 
-    def may_wait(self, place: LogPosition, directory: LogDir, *, found: bool) -> bool:
+    def may_wait(self, place: LogPosition, directory: LogDir, *, found: bool, is_replicated: bool) -> bool:
         """Whether the log need not be opened before it is used. Raises DiskFault."""
         if not found:
             return True
         if place.topic in INTERNAL_TOPICS:
             return False
-        names = self._disk.listdir(directory.path_of(place))
+        path = directory.path_of(place)
+        names = self._disk.listdir(path)
         if directory.clean:
             return directory.knows(place) and not set_aside_bases(names)
-        return not directory.recovery_point(place) and _BARE.issuperset(names)
+        end_offset = directory.recovery_point(place)
+        if not end_offset:
+            return _BARE.issuperset(names)
+        if max(directory.high_watermark(place), directory.compacted_to(place)) > end_offset:
+            return False
+        start_offset, interval_bytes = directory.start_offset(place) or 0, self.config(place.topic).index_interval_bytes
+        tail = intact_tail(self._disk, path, names, start_offset, end_offset, interval_bytes)
+        if not tail or (is_replicated and not has_epochs_of(self._disk, path, tail, start_offset)):
+            return False
+        directory.intact.add(place)
+        return True
 
     def outline(self, place: LogPosition, directory: LogDir, *, found: bool) -> Outline | None:
         """Of a log that may wait; None where it must be opened to be known. Raises DiskFault."""

@@ -273,7 +273,7 @@ class ReplicaManager:
         replica.known_mark = directory.high_watermark(place)
         location = self._by_name[place] = ReplicaLocation(replica, directory)
         try:
-            if not self._openings.may_wait(place, directory, found=found is not None):
+            if not self._openings.may_wait(place, directory, found=found is not None, is_replicated=replica.size > 1):
                 replica.wake()
             elif replica.size > 1:
                 replica.outline = self._openings.outline(place, directory, found=found is not None)

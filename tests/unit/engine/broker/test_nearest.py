@@ -93,6 +93,7 @@ def test_what_lies_above_a_watermark_that_is_not_known_yet_is_not_available(room
     room.crash(2, power=False)
     room.register(2)
     follower = room.nodes[2].replica
+    follower.wake()
     follower.high_watermark = 1
     follower.isr = (1, 2, 3)
     assert ask(room, 2, 0, "b") == (errors.NONE, -1, True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 import sys
 from pathlib import Path
 
@@ -72,6 +73,43 @@ def test_after_a_crash_only_what_was_never_written_to_stays_closed(node: Assembl
     assert awake(node) == [0]
     assert end(node) == 3
     assert end(node, partition=1) == 0
+
+
+def test_after_a_crash_only_a_log_that_grew_since_its_checkpoint_is_recovered_at_once(node: Assembled) -> None:
+    produce(node, b"a", partition=1)
+    node.restart()
+    produce(node, b"b", partition=1)
+    node.crash()
+    assert awake(node) == [1]
+    node.restart()
+    assert (end(node), end(node, partition=1), node.said("recovery")) == (3, 2, [])
+
+
+@pytest.mark.parametrize(("change_bytes", "end_offset"), [(10, 3), (-10, 0)], ids=["torn tail", "lost records"])
+def test_after_a_crash_a_changed_end_is_found_at_the_start(node: Assembled, change_bytes: int, end_offset: int) -> None:
+    node.restart()
+    segment = node.log_dir / "orders-0/00000000000000000000.log"
+    os.truncate(segment, segment.stat().st_size + change_bytes)
+    node.crash()
+    assert awake(node) == [0]
+    assert [report.is_lost for report in node.broker.replicas.damages.reports()] == [True] * (change_bytes < 0)
+    assert end(node) == end_offset
+
+
+def test_after_a_crash_the_epochs_of_an_only_copy_are_rebuilt_before_it_serves(node: Assembled) -> None:
+    node.restart()
+    (node.log_dir / "orders-0/leader-epoch-checkpoint").write_text("damaged")
+    node.crash()
+    assert replica(node).log.epoch_at(0) == 0
+    assert (node.log_dir / "orders-0/leader-epoch-checkpoint.damaged").exists()
+
+
+def test_a_high_watermark_beyond_the_end_of_a_log_is_lowered_at_the_start(node: Assembled) -> None:
+    node.restart()
+    checkpoint = node.log_dir / "replication-offset-checkpoint"
+    checkpoint.write_text("0\n1\norders 0 5\n")
+    node.crash()
+    assert "orders 0 3\n" in checkpoint.read_text()
 
 
 def test_a_log_whose_checkpoint_is_lost_is_opened_at_once(node: Assembled) -> None:

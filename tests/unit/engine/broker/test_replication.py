@@ -7,6 +7,10 @@ import os
 import pytest
 from support.fakes.in_memory_replicas import LAG_MS, InMemoryReplicas
 
+from logctl.engine.controller.election_rules import DIRECTORIES_SINCE
+from logctl.engine.controller.image import LOST_DIRECTORY
+from logctl.wire.errors import WireError
+
 SEEDS = int(os.environ.get("LOGCTL_REPLICA_SEEDS", "4"))
 FIRST_SEED = int(os.environ.get("LOGCTL_REPLICA_FIRST_SEED", "0"))
 STEPS = int(os.environ.get("LOGCTL_REPLICA_STEPS", "1500"))
@@ -119,6 +123,31 @@ def test_after_an_orderly_stop_a_log_that_parts_from_the_leaders_is_opened_and_c
     room.produce(room.partition.leader)
     room.heal()
     assert room.nodes[1].records() == room.nodes[2].records()
+
+
+@pytest.mark.parametrize("is_cut_before_the_start", [True, False])
+def test_after_a_crash_a_log_that_lacks_flushed_records_is_reported_as_lost(is_cut_before_the_start: bool) -> None:
+    room = calm()
+    room.produce(1)
+    settle(room, 1_000)
+    room.image = room.image._replace(features={**room.image.features, "metadata.version": DIRECTORIES_SINCE})
+    for node_id in room.ids:  # the last in-sync replica could be elected without its records
+        _stop(room, node_id)
+    room.register(3)
+    for directory in room.nodes[3].replicas.directories:
+        directory.begin()
+    path = f"{room.nodes[3].replica.log.path}/{0:020d}.log"
+    room.crash(3, power=False)
+    if is_cut_before_the_start:
+        room.disks[3].open(path).truncate(10)
+    room.register(3)
+    node = room.nodes[3]
+    if not is_cut_before_the_start:
+        assert not node.replica.awake
+        room.disks[3].open(path).truncate(10)
+        with pytest.raises(WireError):
+            node.replica.wake()
+    assert list(node.replicas.unreported.values()) == [LOST_DIRECTORY]
 
 
 def _stop(room: InMemoryReplicas, node_id: int) -> None:
