@@ -27,7 +27,7 @@ HEAVY = {
     "logctl.wire", "inspect",
 }  # fmt: skip
 TALKS = {"typer", "logctl.client", "logctl.wire"}
-READS = TALKS - {"typer"} | {"inspect"}
+READS = TALKS - {"typer"}
 CHANGES = TALKS | {"hashlib", "logctl.client.admin.configs"}
 
 

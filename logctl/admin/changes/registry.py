@@ -30,7 +30,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from importlib import import_module
-from inspect import getdoc
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -89,6 +88,8 @@ class CatalogueEntry:
     @property
     def details(self) -> str:
         """The whole description, the summary first."""
+        from inspect import getdoc
+
         return getdoc(self._function) or ""
 
     @cached_property

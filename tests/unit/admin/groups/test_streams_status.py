@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import pytest
+from support.fakes.scripted import ScriptedCluster
 
+from logctl.admin.consequences.readers import GroupPositions
+from logctl.admin.contexts.session import ClusterTarget
+from logctl.admin.groups import lag as lags
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_listing import group_item
 from logctl.admin.groups.lag_window import Window
 from logctl.admin.groups.streams_status import statuses_of
+from logctl.cli.shell.session import connected
 from logctl.client.admin.group_kinds import NOWHERE, STREAMS, Group, Member
 from logctl.wire.messages import streams_group_describe as wire
 from logctl.wire.messages.streams_group_heartbeat import TopicInfo
@@ -61,3 +66,13 @@ def test_the_lag_in_repartition_topics_is_told_apart():
     rows = tuple(PartitionLag(topic, 0, 0, -1, "", 0, end, end, None) for topic, end in (("by-key", 5), ("orders", 7)))
     item = item_of(GroupLag(group("Stable"), rows))
     assert (item["total_lag"], item["repartition_lag"]) == (12, 5)
+
+
+def test_a_running_group_uses_its_changelog_without_any_offset_there(monkeypatch):
+    monkeypatch.setattr(lags, "_groups", lambda *_: ({"g": group("Stable")}, {}))
+    monkeypatch.setattr(lags, "positions_of", lambda *_: {"g": {}})
+    with (
+        ScriptedCluster(topics={"counts": [1]}) as cluster,
+        connected(ClusterTarget(cluster.bootstrap), "30s") as session,
+    ):
+        assert GroupPositions(session, ["counts"]).members_by_group("counts") == {"g": 1}
