@@ -219,8 +219,7 @@ class ProducePath:
                 position += 4
                 if end != stop:
                     return GENERAL
-            replica = entry.replica
-            acks = entry.acks
+            replica, acks = entry.replica, entry.acks
             is_delayed = acks == -1 and replica.followers is not None
             if (
                 end - position < _BATCH_BYTES_MIN
