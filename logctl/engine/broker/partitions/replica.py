@@ -5,8 +5,8 @@
 call `append`, `read` and methods that change nothing.
 
 The log is opened when it is first asked for (`partitions/log_loader.py` says why). Until then the slots that it fills
-are empty, and `__getattr__`, which Python calls for an empty slot alone, opens it: what is used often pays nothing for
-that.
+are empty, and the replica is a `_ClosedReplica`, whose `__getattr__` opens it. An open replica has no `__getattr__`,
+because that method slows down the access to every attribute.
 
 Consumers read up to the high watermark, and acks=all waits for it. With one replica it is the flushed end of the
 log under the default policy, and the written end with `flush=os`. Where there are others, `followers` (of this leader
@@ -145,18 +145,14 @@ class Replica(WatchKey):
         self._open = open_log
         self._staged = False
         self._pending_batches: PendingBatches | None = None
-
-    def __getattr__(self, name: str) -> Any:
-        if name not in _FROM_THE_LOG:
-            raise AttributeError(name)
-        self.wake()
-        return getattr(self, name)
+        self.__class__ = _ClosedReplica
 
     def wake(self) -> None:
         """Open the log, if it is not. Raises WireError KAFKA_STORAGE_ERROR."""
         if self.awake:
             return
         self.log = log = self._open(self)
+        self.__class__ = Replica
         self.awake, self.outline, self.closed_bytes, self.summary = True, None, None, None
         self._appends.watch(log, self.flushed)
         self.configure()
@@ -179,6 +175,7 @@ class Replica(WatchKey):
         self.awake = False
         for name in _FROM_THE_LOG:
             delattr(self, name)
+        self.__class__ = _ClosedReplica
 
     # What the image says.
 
@@ -566,3 +563,15 @@ class Replica(WatchKey):
         """
         found = self.log.read(offset, max_bytes, up_to_offset, minimum_one_batch)
         return FileRange(found.file, found.position, found.length) if found.file is not None else None
+
+
+class _ClosedReplica(Replica):
+    """The class of a replica while its log is not open."""
+
+    __slots__ = ()
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in _FROM_THE_LOG:
+            raise AttributeError(name)
+        self.wake()
+        return getattr(self, name)
