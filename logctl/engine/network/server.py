@@ -50,6 +50,7 @@ if TYPE_CHECKING:
 
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
+_FETCH: Final = 1
 _WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36, 20005))
 """SaslHandshake, ApiVersions, DescribeLogDirs, SaslAuthenticate and DescribeDamage."""
 
@@ -96,6 +97,9 @@ class Server:
         self._deadlines_differ = True
         self._exchange_is_due = True
         """Where no other node can connect, quick requests and their flushes give `Broker.exchange` no work."""
+        self._has_served_consumer = False
+        """A fetch was answered at once. It can only have caused background work, such as a scrub, so the next sweep
+        asks for the deadlines: asking after each fetch would cost half as much as the fetch."""
         self._resumable: list[Connection] = []
         self._flusher: Flusher
         self._metadata_flusher: Flusher
@@ -328,7 +332,7 @@ class Server:
 
     def _set_timer(self) -> None:
         """Ring when the broker's next deadline comes; quick requests set none, so that not every tick asks."""
-        self._deadlines_differ = False
+        self._deadlines_differ = self._has_served_consumer = False
         due_ms = self.broker.next_deadline_ms()
         if due_ms is None or (self._timer is not None and self._timer_ms <= due_ms):
             return
@@ -435,7 +439,6 @@ class Server:
         """The broker's answer, or UNKNOWN_SERVER_ERROR after a fault of ours. None closes the connection."""
         if self.is_withdrawn and request.api_key not in _WITHOUT_METADATA:
             return None
-        self._deadlines_differ = self._exchange_is_due = True
         started_ns = 0 if self.quotas.time is None else self.work_ns()
         try:
             answer = self.broker.handle(request, self.now_ms)
@@ -444,6 +447,11 @@ class Server:
             answer = server_error(request)
         except Exception:
             answer = self.failed(request)
+        is_from_client = not request.from_node and not request.peer.at_controller
+        if request.api_key == _FETCH and is_from_client and isinstance(answer, Message):
+            self._has_served_consumer = True
+        else:
+            self._deadlines_differ = self._exchange_is_due = True
         if self.quotas.time is not None and started_ns:
             count_time(self, request, self.quotas.time, self.work_ns() - started_ns, answer)
         return answer
@@ -500,6 +508,10 @@ class Server:
         now_ms = self.now_ms = self.clock()
         self.admission.sweep(now_ms)
         self._notices.tick(now_ms)
+        if self._has_served_consumer and self.ticking:
+            self._deadlines_differ = True
+        elif self._has_served_consumer:
+            self._set_timer()
 
 
 def _fenced(replica: Replica) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +14,7 @@ from support.fakes.live_server import Client, LiveServer
 from support.generators.logs import append, real_log
 from support.waiting import wait_until
 
+from logctl.engine.broker.request import Peer, Request
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.storage import flusher
 from logctl.wire import errors
@@ -182,6 +183,26 @@ def test_a_waiting_fetch_is_answered_at_its_deadline(live: LiveServer) -> None:
     assert len(live.room.waiting) == 1
     live.pass_time(1)
     assert fetched(client.receive()[1]) == []
+
+
+def test_deadlines_after_a_fetch_that_did_not_wait_are_read_by_the_next_sweep(
+    live: LiveServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    server, asked = live.server, threading.Event()
+    request = Request(FetchRequest.api_key, 12, 1, "test", fetch(), Peer(1, "127.0.0.1", 1, "PLAINTEXT"), server.now_ms)
+
+    def are_deadlines_read_after(step: Callable[[], object]) -> bool:
+        asked.clear()
+        step()
+        server.end_tick()
+        return asked.is_set()
+
+    def serve() -> list[bool]:
+        server.end_tick()
+        monkeypatch.setattr(server.broker, "next_deadline_ms", asked.set)
+        return [are_deadlines_read_after(step) for step in (lambda: server.handle(request), server.sweep, server.sweep)]
+
+    assert live.run(serve) == [False, True, False]
 
 
 def test_who_hangs_up_while_waiting_is_forgotten(live: LiveServer) -> None:
