@@ -76,7 +76,7 @@ _ZSTD: Final = 4
 _ZSTD_FROM: Final = 7
 _PORTION: Final = 512
 """Appends in one tick: about ten milliseconds."""
-_FIRST_APPEND: Final = 16
+_FIRST_APPEND: Final = 32
 """The appends that one counts as if it has to open the log or to create the segment file."""
 
 
