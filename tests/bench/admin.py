@@ -134,7 +134,7 @@ def apache_class(name: str) -> tuple[str, ...]:
 def main() -> None:
     options = parse()
     parts = {"list": (list_rows, options.rounds), "short": (short_rows, options.rounds), "scripts": (script_rows, 1)}
-    with tempfile.TemporaryDirectory() as home, node(home) as bootstrap:
+    with tempfile.TemporaryDirectory() as home, node(home) as (bootstrap, _):
         create_topics(bootstrap, home)
         for name, (rows_for, rounds) in parts.items():
             if name in options.rows:
@@ -186,13 +186,13 @@ def large() -> None:
 
 
 @contextmanager
-def node(home: str) -> Iterator[str]:
-    """An empty node; its address."""
+def node(home: str) -> Iterator[tuple[str, int]]:
+    """An empty node; its address and process id."""
     command = [LOGCTL, "up", "--ephemeral", "--port", "0", "--until-eof"]
     pipe, nowhere = subprocess.PIPE, subprocess.DEVNULL
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=nowhere, env=quiet(home), text=True) as up:
         assert up.stdout is not None
-        yield up.stdout.readline().strip()
+        yield up.stdout.readline().strip(), up.pid
 
 
 def create_topics(bootstrap: str, home: str) -> None:

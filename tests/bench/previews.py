@@ -11,6 +11,7 @@ command with --dry-run; the order of the clusters alternates. Goal: at most twic
 from __future__ import annotations
 
 import argparse
+import os
 import sys
 import tempfile
 import time
@@ -22,6 +23,7 @@ from typing import Final
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench import process  # noqa: E402
 from bench.admin import LOGCTL, Row, Used, medians, node, run  # noqa: E402
 from bench.table import in_turn, verdict  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
@@ -55,6 +57,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--partitions", type=int, default=50_000, help="of the large cluster; the small has a tenth")
     options = parser.parse_args()
+    if Path("/dev/shm").is_dir():  # on a disk, making and removing the partitions' folders takes minutes
+        os.environ["TMPDIR"] = "/dev/shm"
     with (
         tempfile.TemporaryDirectory() as home,
         filled_node(home, options.partitions // 10) as small,
@@ -80,7 +84,7 @@ def compared(command: str, small: str, large: str, rounds: int, home: str) -> li
 def filled_node(home: str, partitions: int) -> Iterator[str]:
     """Start a node with so many partitions, and yield its address."""
     names = [CHANGED, *(f"filler-{number:05}" for number in range(1, partitions // PARTITIONS_PER_TOPIC))]
-    with node(home) as bootstrap, Conversation(bootstrap) as line:
+    with node(home) as (bootstrap, pid), Conversation(bootstrap) as line:
         for start in range(0, len(names), TOPICS_PER_REQUEST):
             topics = [CreatableTopic(name, PARTITIONS_PER_TOPIC, 1) for name in names[start:][:TOPICS_PER_REQUEST]]
             created = line.ask(CreateTopicsRequest(topics=topics, timeout_ms=120_000), 7).topics
@@ -90,7 +94,16 @@ def filled_node(home: str, partitions: int) -> Iterator[str]:
         for start in range(0, len(names), TOPICS_PER_GROUP):
             commit(line, f"group-{start:05}", names[start : start + TOPICS_PER_GROUP])
         produce(line)
+        wait_until_idle(pid)
         yield bootstrap
+
+
+def wait_until_idle(pid: int) -> None:
+    """A node goes on working for seconds after it has created many partitions."""
+    before_s = -1.0
+    while (used_s := process.cpu_s(pid)) - before_s > 0.03:
+        before_s = used_s
+        time.sleep(0.5)
 
 
 def commit(line: Conversation, group: str, names: list[str]) -> None:
