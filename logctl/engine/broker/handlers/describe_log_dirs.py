@@ -46,9 +46,8 @@ def handle(broker: Broker, request: Request[DescribeLogDirsRequest], now_ms: int
     asked = request.body.topics
     wanted = None if asked is None else {(topic.topic, number) for topic in asked for number in topic.partitions}
     held: dict[LogDir, dict[str, list[DescribeLogDirsPartition]]] = {}
-    for one in _held(broker):
-        if wanted is None or (one.topic, one.described.partition_index) in wanted:
-            held.setdefault(one.directory, {}).setdefault(one.topic, []).append(one.described)
+    for one in _held(broker, wanted):
+        held.setdefault(one.directory, {}).setdefault(one.topic, []).append(one.described)
     return DescribeLogDirsResponse(
         results=[_result(directory, held.get(directory, {})) for directory in broker.replicas.directories]
     )
@@ -58,11 +57,16 @@ def refused(request: Request[DescribeLogDirsRequest], error: WireError) -> Descr
     return DescribeLogDirsResponse(error_code=error.code)
 
 
-def _held(broker: Broker) -> Iterator[_Held]:
-    for replica in broker.replicas:
+def _held(broker: Broker, wanted: Wanted | None) -> Iterator[_Held]:
+    """Only wanted replicas are measured: the size of a closed log is read from the disk."""
+
+    def is_wanted(replica: Replica) -> bool:
+        return wanted is None or (replica.topic, replica.partition) in wanted
+
+    for replica in filter(is_wanted, broker.replicas):
         described = DescribeLogDirsPartition(replica.partition, _size_bytes(broker, replica), 0, False)
         yield _Held(broker.replicas.log_dir_of(replica), replica.topic, described)
-    for move in broker.replicas.moves.all():
+    for move in (move for move in broker.replicas.moves.all() if is_wanted(move.replica)):
         described = DescribeLogDirsPartition(move.replica.partition, move.log.size_bytes, move.lag, True)
         yield _Held(move.target, move.replica.topic, described)
 
