@@ -52,11 +52,6 @@ def _run() -> int:
             return code
     if sys.argv[1:2] == ["sql"]:
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # importing numpy would start a spinning thread on each core
-    if len(sys.argv) > 2:
-        from logctl.cli.shell.quick_read import quick_read
-
-        if (code := quick_read(sys.argv[1:])) is not None:
-            return code
     from logctl.cli.main import main as run
 
     return run()

@@ -13,8 +13,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
 from logctl.cli.shell.command import add_group, local_listing
-from logctl.cli.shell.common_flags import DEFAULT_TIMEOUT
-from logctl.cli.shell.options import Timeout
+from logctl.cli.shell.options import DEFAULT_TIMEOUT, Timeout
 from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:

@@ -1,12 +1,14 @@
-"""The app: the module of each command, and the help of the whole.
+"""The app: the module of each command, and the only place where a failure becomes a message and an exit code.
 
 Only the module of the command that was asked for is imported: start-up is most of what a short command costs.
 """
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from importlib import import_module
 from itertools import chain
 from typing import Any, Final
@@ -16,8 +18,10 @@ from typer.core import TyperGroup
 
 from logctl.admin.command_nesting import PARENTS, unnested
 from logctl.admin.plugins import service_commands
-from logctl.cli.shell.exits import Exit
-from logctl.cli.shell.failures import exit_code_of
+from logctl.cli.shell.exits import Exit, exit_code_for
+from logctl.cli.shell.output import fail, flush
+from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
+from logctl.common.errors import LogctlError, OperationFailed
 
 COMMANDS: Final = {
     "up": "logctl.cli.local.up",
@@ -218,7 +222,44 @@ def _root(version: bool = typer.Option(False, "--version", help="Print the versi
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; answers the exit code. No failure an operator can meet leaves as a traceback."""
-    return exit_code_of(lambda: _invoke(list(sys.argv[1:] if arguments is None else arguments)))
+    given = list(sys.argv[1:] if arguments is None else arguments)
+    try:
+        code = _run(given)
+        flush()
+    except ReaderGone:
+        code = Exit.DONE
+    except OutputLost as lost:
+        fail(OperationFailed(sentence(lost), "free disk space, or redirect the output elsewhere"))
+        code = Exit.REFUSED
+    except KeyboardInterrupt:
+        code = Exit.INTERRUPTED
+    return int(code)
+
+
+def _run(arguments: list[str]) -> int:
+    try:
+        return _invoke(arguments)
+    except LogctlError as error:
+        return _failed(error)
+    except (ReaderGone, OutputLost, KeyboardInterrupt):
+        raise
+    except Exception as error:
+        if os.environ.get("LOGCTL_DEBUG") == "1":
+            raise
+        if isinstance(error, OSError) and error.strerror:
+            where = f"{error.filename}: " if error.filename is not None else ""
+            return _failed(OperationFailed(f"{where}{error.strerror}"))
+        if isinstance(error, MemoryError):
+            error.__traceback__ = None  # its frames hold the memory
+            hint = "give the command more memory (see `ulimit -v`), or a smaller input"
+            return _failed(OperationFailed("logctl ran out of memory", hint))
+        kind = type(error).__name__
+        return _failed(
+            OperationFailed(
+                f"unexpected internal error: {kind}: {error}",
+                "repeat the command with LOGCTL_DEBUG=1, and report the traceback as a bug",
+            )
+        )
 
 
 def _invoke(arguments: list[str]) -> int:
@@ -241,3 +282,10 @@ def _invoke(arguments: list[str]) -> int:
             from logctl.cli.misuse import corrected
 
             arguments = corrected(arguments, error)
+
+
+def _failed(error: LogctlError) -> int:
+    with suppress(ReaderGone, OutputLost):
+        flush()  # the failure is more useful than the lost output before it
+    fail(error)
+    return exit_code_for(error)

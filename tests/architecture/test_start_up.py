@@ -21,13 +21,12 @@ from logctl.admin.plugins import SERVICES
 pytestmark = pytest.mark.integration
 
 HEAVY = {
-    "textual", "paramiko", "asyncio", "yaml", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
+    "textual", "paramiko", "asyncio", "yaml", "tabulate", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
     "pydantic", "rich", "click", "typer", "jsonschema", "logging", "concurrent.futures", "multiprocessing",
     "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.client.admin.configs",
     "logctl.wire", "inspect",
 }  # fmt: skip
 TALKS = {"typer", "logctl.client", "logctl.wire"}
-READS = TALKS - {"typer"}
 CHANGES = TALKS | {"hashlib", "logctl.client.admin.configs"}
 
 
@@ -54,17 +53,16 @@ KINDS = (
     Kind("an option that is none", ("topic", "list", "--no-such-flag"), {"typer"}, code=2),
     Kind("a schema", ("topic", "list", "--schema"), {"typer"}),
     Kind("nobody there", ("topic", "list", "-b", NOWHERE, "--timeout", "1"), TALKS, code=7),
-    Kind("a read", ("topic", "list", "-b", "CLUSTER"), READS),
-    Kind("a read with an option", ("topic", "list", "-b", "CLUSTER", "--exclude-internal"), TALKS),
+    Kind("a read", ("topic", "list", "-b", "CLUSTER"), TALKS | {"tabulate"}),
     Kind(
         "a script of Apache's",
         ("apache", "kafka-topics.sh", "--bootstrap-server", "CLUSTER", "--list"),
         TALKS - {"typer"},
     ),
-    Kind("a read as JSON", ("topic", "list", "-b", "CLUSTER", "-o", "json"), READS),
-    Kind("a read as CSV", ("topic", "list", "-b", "CLUSTER", "-o", "csv"), READS),
-    Kind("a read as YAML", ("topic", "list", "-b", "CLUSTER", "-o", "yaml"), READS | {"yaml"}),
-    Kind("a read of a context", ("topic", "list", "-C", "here", "-o", "name"), READS | {"yaml"}),
+    Kind("a read as JSON", ("topic", "list", "-b", "CLUSTER", "-o", "json"), TALKS),
+    Kind("a read as CSV", ("topic", "list", "-b", "CLUSTER", "-o", "csv"), TALKS),
+    Kind("a read as YAML", ("topic", "list", "-b", "CLUSTER", "-o", "yaml"), TALKS | {"yaml"}),
+    Kind("a read of a context", ("topic", "list", "-C", "here", "-o", "name"), TALKS | {"yaml"}),
     Kind("the contexts", ("context", "list", "-o", "name"), {"typer", "yaml", "logctl.client"}),
     Kind("a change that is shown", ("topic", "delete", "orders", "-b", "CLUSTER", "--dry-run"), CHANGES),
     Kind("a recording", ("observe", "--record", "/dev/null/none", "-b", NOWHERE), TALKS | {"rich"}, code=2),

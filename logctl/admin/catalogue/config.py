@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import wraps
+from inspect import signature
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 from logctl.admin.catalogue.read_registry import read
@@ -270,13 +271,15 @@ def _named(
 
 def _of_entities(build: Callable[..., Unresolved]) -> Callable[..., Unresolved]:
     """The function with the arguments of `_named` in place of its first, which is given what they name."""
+    entities = signature(_named).parameters
 
     @wraps(build)
     def whole(**given: Any) -> Unresolved:
-        named = _named(**{name: given.pop(name) for name in _named.__annotations__ if name in given})
+        named = _named(**{name: given.pop(name) for name in entities if name in given})
         return build(named, **given)
 
-    vars(whole)["list_fields"] = lambda: (*fields_of(build, without="named"), *fields_of(_named))
+    own = [*signature(build).parameters.values()][1:]
+    whole.__signature__ = signature(build).replace(parameters=[*own, *entities.values()])  # type: ignore[attr-defined]
     return whole
 
 

@@ -16,6 +16,7 @@ from __future__ import annotations
 import types
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
+from inspect import Parameter, signature
 from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
 from logctl.common.errors import UsageError
@@ -135,38 +136,30 @@ class ChangeArgument(NamedTuple):
         return [word for text in texts for word in ([f"{self.option}=--"] if text == "--" else [self.option, text])]
 
 
-def fields_of(build: Callable[..., Any], without: str = "session") -> tuple[ChangeArgument, ...]:
-    """The arguments of a catalogue function, without the session and the shared arguments of a read. A function that
-    wraps others returns them from its attribute `list_fields`. They are read from the code object, because importing
-    `inspect` costs a short read a tenth of its time."""
-    if list_fields := getattr(build, "list_fields", None):
-        return tuple(list_fields())
-    code = build.__code__
-    names = code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
-    positional = names[: code.co_argcount]
-    defaults = dict(zip(positional[::-1], (build.__defaults__ or ())[::-1], strict=False)) | (
-        build.__kwdefaults__ or {}
-    )
+def fields_of(build: Callable[..., Any]) -> tuple[ChangeArgument, ...]:
+    """The arguments of a catalogue function, without the session and the shared arguments of a read."""
     # The answer's type is there for type checkers alone, so only the parameters' annotations are evaluated.
-    hints = {name: eval(build.__annotations__[name], build.__globals__) for name in names if name != without}
-    return tuple(_field(name, hint, name in positional, defaults) for name, hint in hints.items())
+    every = signature(build).parameters.values()
+    parameters = [one for one in every if one.name != "session" and one.kind is not Parameter.VAR_KEYWORD]
+    return tuple(_field(one, eval(str(one.annotation), build.__globals__)) for one in parameters)
 
 
-def _field(name: str, hint: Any, is_positional: bool, defaults: Mapping[str, Any]) -> ChangeArgument:
-    assert get_origin(hint) is Annotated, f"{name} needs Annotated[type, Argument(...)]"
+def _field(parameter: Parameter, hint: Any) -> ChangeArgument:
+    assert get_origin(hint) is Annotated, f"{parameter.name} needs Annotated[type, Argument(...)]"
     kind, about = get_args(hint)[:2]
     if get_origin(kind) in (Union, types.UnionType):
         [kind] = [one for one in get_args(kind) if one is not type(None)]
     choices: tuple[str, ...] = ()
     if get_origin(kind) is Literal:
         kind, choices = str, get_args(kind)
+    required = parameter.default is Parameter.empty
     return ChangeArgument(
-        name,
+        parameter.name,
         _PLAIN.get(get_origin(kind), kind),
         about,
-        is_positional,
-        name not in defaults,
-        defaults.get(name),
+        parameter.kind is not Parameter.KEYWORD_ONLY,
+        required,
+        None if required else parameter.default,
         choices,
         get_args(kind)[0] if get_origin(kind) is tuple else str,
     )

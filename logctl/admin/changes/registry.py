@@ -30,6 +30,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from importlib import import_module
+from inspect import getdoc
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -48,11 +49,11 @@ Restrictions = tuple[str | tuple[str, ...], ...]
 _Entry = TypeVar("_Entry", bound="CatalogueEntry")
 
 _CATALOGUE: Final = "logctl.admin.catalogue"
-KAFKA_NOUNS: Final = (
+_LISTED_FIRST: Final = (
     "topic", "partition", "reassign", "logdir", "compact", "group", "stream", "config", "acl", "quota", "user",
     "token", "txn", "cluster", "node", "state",
 )  # fmt: skip
-"""The nouns of every Kafka cluster, in the order in which front ends list them; other nouns follow by name."""
+"""The order in which front ends list nouns; other nouns follow by name."""
 
 
 class CatalogueEntry:
@@ -88,8 +89,6 @@ class CatalogueEntry:
     @property
     def details(self) -> str:
         """The whole description, the summary first."""
-        from inspect import getdoc
-
         return getdoc(self._function) or ""
 
     @cached_property
@@ -191,11 +190,11 @@ def nouns() -> tuple[str, ...]:
 
     modules = [module.name for module in iter_modules(import_module(_CATALOGUE).__path__) if module.name.isalpha()]
     declared = [word for word, command in service_commands().items() if command.catalogue]
-    return tuple(dict.fromkeys([*KAFKA_NOUNS, *sorted(modules + declared)]))
+    return tuple(dict.fromkeys([*_LISTED_FIRST, *sorted(modules + declared)]))
 
 
 def is_noun(word: str) -> bool:
-    return word in KAFKA_NOUNS or (word.isalpha() and word in nouns())
+    return word in _LISTED_FIRST or (word.isalpha() and word in nouns())
 
 
 def module_of(noun: str) -> ModuleType:

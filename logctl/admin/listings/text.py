@@ -27,15 +27,6 @@ def neutral_json(text: str) -> str:
     return text if text.isascii() else text.translate(_shown_in_json())
 
 
-def display_width(text: str) -> int:
-    """The cells that the text takes in a terminal."""
-    if text.isascii():
-        return len(text)
-    from wcwidth import wcswidth
-
-    return max(0, int(wcswidth(text))) or len(text)
-
-
 @cache
 def _shown_in_json() -> dict[int, str]:
     return {code: f"\\u{code:04x}" for code in (*range(0x7F, 0xA0), *_DIRECTIONS, *range(0xD800, 0xE000))}

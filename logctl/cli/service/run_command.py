@@ -21,8 +21,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
 
-from logctl.cli.shell.command import CONNECTION_FLAGS, Command, Flags, with_flags
-from logctl.cli.shell.common_flags import target_of
+from logctl.cli.shell.command import CONNECTION_FLAGS, Command, Flags, target_of, with_flags
 from logctl.cli.shell.output import note, warn, write
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, LogctlError, UsageError

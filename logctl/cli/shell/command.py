@@ -24,6 +24,7 @@ What a command needs beyond the flags is imported when it runs: help and usage e
 from __future__ import annotations
 
 import inspect
+import os
 from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
@@ -34,12 +35,12 @@ from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.plugins import service_commands
 from logctl.cli.shell import options, output
-from logctl.cli.shell.common_flags import DEFAULT_TIMEOUT, layout_of, target_of
 from logctl.cli.shell.output import Format, Layout
-from logctl.cli.shell.reads import show_listing
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from logctl.admin.catalogue.read_registry import Poll, Repeat
     from logctl.admin.changes.history import JournalledPlan
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -56,9 +57,16 @@ CONNECTION_FLAGS: Final[Flags] = {
     "context": (options.ContextName, None),
     "command_config": (options.CommandConfig, None),
     "properties": (options.Properties, None),
-    "timeout": (options.Timeout, DEFAULT_TIMEOUT),
+    "timeout": (options.Timeout, options.DEFAULT_TIMEOUT),
 }
-_RECORD_TIMEOUT: Final[Flags] = {"timeout": (options.RecordTimeout, DEFAULT_TIMEOUT)}
+_RECORD_TIMEOUT: Final[Flags] = {"timeout": (options.RecordTimeout, options.DEFAULT_TIMEOUT)}
+_NAMING_CLUSTER: Final = {
+    "bootstrap": "--bootstrap-server",
+    "context": "--context",
+    "command_config": "--command-config",
+    "to_cluster": "--to",
+    **{f"{name}_url": f"--{name}" for name in KINDS},
+}
 _STORE_LISTINGS: Final = ("tier list", "tier restore")
 """Without a topic these read only an object store."""
 _SHOWING: Final[Flags] = {
@@ -138,7 +146,20 @@ def _listing(
         if common["schema"]:
             _print_schema(listing)
             return None
-        return show_listing(common, partial(begin, **own), until)
+        from logctl.cli.shell.session import connected
+
+        layout = _layout(common)
+        with connected(target_of(common), common["timeout"]) as session:
+            if common.get("watch"):
+                from logctl.cli.shell.watch import watch
+
+                session = session._replace(watched=True)
+                look = begin(session, **own)
+                return watch(lambda: look(session.renewed()), layout, common["watch"], until)
+            view = begin(session, **own)(session)
+            output.lay_out(view, layout)
+        output.finish(view.errors)
+        return view.code
 
     decorated = with_flags(command, flags, run)
     decorated.listing = listing  # type: ignore[attr-defined]
@@ -154,7 +175,7 @@ def local_listing(listing: Listing) -> Callable[[Callable[..., View]], Command]:
                 _print_schema(listing)
                 return None
             view = command(None, **own)
-            output.lay_out(view, layout_of(common))
+            output.lay_out(view, _layout(common))
             output.finish(view.errors)
             return view.code
 
@@ -256,7 +277,7 @@ def sql_command(command: Callable[..., int | None]) -> Command:
         given = StatementOptions(target_of(common), common["timeout"], flags, layout, common["plan_file"])
         return command(given, **own)
 
-    added = {"timeout": (options.RequestTimeout, DEFAULT_TIMEOUT), "no_headers": _SHOWING["no_headers"]}
+    added = {"timeout": (options.RequestTimeout, options.DEFAULT_TIMEOUT), "no_headers": _SHOWING["no_headers"]}
     return with_flags(command, {**_FOLLOWING, "plan_file": _CHANGING["plan_file"], **added}, run)
 
 
@@ -335,6 +356,56 @@ _KEYWORD: Final = inspect.Parameter.KEYWORD_ONLY
 
 def _text_flag(flag: str, metavar: str, text: str) -> tuple[Any, None]:
     return Annotated[str | None, typer.Option(flag, metavar=metavar, help=text)], None
+
+
+def target_of(common: dict[str, Any], data: Path | str | None = None) -> ClusterTarget:
+    """The cluster that the flags name. A data folder stands for the nodes that run there, unless another flag names a
+    cluster."""
+    from pathlib import Path
+
+    from logctl.admin.contexts.session import ClusterTarget
+
+    for name, flag in _NAMING_CLUSTER.items():
+        if common.get(name) == "":  # an unset variable must not select the default cluster
+            raise UsageError(f"the value of {flag} is empty", f"give {flag} a value, or leave {flag} out")
+    if common.get("to_cluster") is not None:
+        common = _with_to_cluster(common)
+    bootstrap = common["bootstrap"]
+    if data is not None and not (bootstrap or common["context"] or common["command_config"] or common["properties"]):
+        from logctl.local.local_nodes import addresses_in
+
+        bootstrap = ",".join(addresses_in(Path(data).absolute()))
+        if not bootstrap:
+            hint = "start a node with `logctl up`, or name a cluster with -b"
+            raise UsageError(f"no broker runs in the data folder {data}", hint)
+    return ClusterTarget(
+        bootstrap,
+        common["context"],
+        common["command_config"],
+        tuple(common["properties"] or ()),
+        services={name: url for name in KINDS if (url := common.get(f"{name}_url"))},
+        broker_optional=common["broker_optional"],
+    )
+
+
+def _with_to_cluster(common: dict[str, Any]) -> dict[str, Any]:
+    """--to takes precedence over the environment, and is refused beside -b or -C."""
+
+    from logctl.admin.contexts.target import named_cluster
+
+    for name, flag, variable in (("bootstrap", "-b", "LOGCTL_BOOTSTRAP_SERVER"), ("context", "-C", "LOGCTL_CONTEXT")):
+        if common[name] and common[name] != os.environ.get(variable):
+            raise UsageError(
+                f"--to and {flag} both name {common['to_names']}, so they cannot be combined",
+                f"give either --to or {flag}, not both",
+            )
+    named = named_cluster(common["to_cluster"])
+    return common | {"bootstrap": named.bootstrap, "context": named.context}
+
+
+def _layout(common: dict[str, Any]) -> Layout:
+    columns = tuple(title for title in (common["columns"] or "").split(",") if title.strip())
+    return Layout(common["form"], not common["no_headers"], columns, common["sort"] or "")
 
 
 def _print_schema(listing: Listing) -> None:

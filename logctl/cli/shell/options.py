@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Final
 
 import typer
 
@@ -105,3 +105,5 @@ Verbose = Annotated[
     bool, typer.Option("-v", "--verbose", help="Show the whole preview, with the raw difference of each resource.")
 ]
 ExitCode = Annotated[bool, typer.Option("--exit-code", help="With --dry-run: exit with code 3 if changes are planned.")]
+
+DEFAULT_TIMEOUT: Final = "30s"

@@ -23,8 +23,9 @@ from typer.models import CommandInfo
 
 from logctl.admin.catalogue.read_registry import Poll, RegisteredRead
 from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entries_of, find, module_of
+from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import Command, changing, polling
-from logctl.cli.shell.reads import poll_of
+from logctl.cli.shell.exits import Exit
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -37,6 +38,7 @@ Arguments = dict[str, Any]
 ShellFlags = Callable[..., "dict[str, Any] | Operation | Unresolved"]
 """(arguments, *, flags of the shell alone) -> arguments, or an operation."""
 
+_EXIT_CODES: Final = {"ok": Exit.DONE, "failed": Exit.REFUSED, "pending": Exit.UNKNOWN, "differs": Exit.CHANGES}
 _REPEATED: Final = (tuple, dict)
 _TYPES: Final[dict[type, Any]] = {bool: bool, int: int | None, float: float | None, str: str | None}
 """Type of an argument -> its type for Typer; a list for every other."""
@@ -104,10 +106,19 @@ def _subgroup(app: typer.Typer, name: str) -> typer.Typer:
 
 def _read_command(read: RegisteredRead) -> Command:
     def begin(session: Session, **given: Any) -> Poll:
-        return poll_of(read, {field.name: _value(field, given) for field in read.fields})
+        poll = read.poller({field.name: _value(field, given) for field in read.fields})
+        return lambda renewed: _completed(poll(renewed), read.listing, renewed)
 
     _describe(begin, read, [f"{read.command} {words}".rstrip() for words in read.example.splitlines() or [""]])
     return polling(begin, read.listing, read.watch)
+
+
+def _completed(view: View, listing: Listing, session: Session) -> View:
+    """The view with its exit code, and with the cluster id where its document has that field."""
+    if "cluster_id" not in view.extra and listing.also is not None and "cluster_id" in listing.also.__annotations__:
+        cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
+        view = view._replace(extra={"cluster_id": cluster_id, **view.extra})
+    return view._replace(code=_EXIT_CODES[view.outcome])
 
 
 def _change_command(change: RegisteredChange, shell_flags: ShellFlags | None) -> Command:

@@ -8,13 +8,14 @@ then their middle. Names that would look the same when shortened are wrapped ins
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
-from itertools import zip_longest
-from typing import Final, NamedTuple
+import textwrap
+import types
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.short_names import NAME_SHARE, NAME_TITLES, NameRoom, short_names
-from logctl.admin.listings.text import display_width
 
 _GAP: Final = 2
 _PROSE: Final = 30
@@ -133,8 +134,6 @@ def _cells(strip: _Strip, width: int) -> list[str]:
         short = {cell: cell for cell in cells} | short_names(cells, NameRoom(width, _sign()))
         if len(set(short.values())) == len(short):
             return [short[cell] for cell in cells]
-    import textwrap
-
     return ["\n".join(textwrap.wrap(cell, width, break_on_hyphens=False)) for cell in cells]
 
 
@@ -144,13 +143,40 @@ def _sign() -> str:
 
 
 def drawn(columns: Sequence[Column], rows: Rows) -> str:
-    """The rows as text, numbers to the right. A cell with several lines makes its row higher."""
-    lines = [line for row in rows for line in zip_longest(*(cell.strip().split("\n") for cell in row), fillvalue="")]
-    padded = [_padded(cells, column.number) for column, cells in zip(columns, zip(*lines, strict=True), strict=False)]
-    return "".join(f"{(' ' * _GAP).join(line).rstrip()}\n" for line in zip(*padded, strict=True))
+    """The rows as text, numbers to the right."""
+    sides = ["right" if column.number else "left" for column in columns]
+    tabulate = _tabulate_module(wide=not all(cell.isascii() for row in rows for cell in row))
+    text = tabulate.tabulate(rows, tablefmt="plain", colalign=sides, disable_numparse=True)
+    return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
 
 
-def _padded(cells: Sequence[str], is_number: bool) -> list[str]:
-    widths = list(map(display_width, cells))
-    widest, pad = max(widths), str.rjust if is_number else str.ljust
-    return [pad(cell, widest + len(cell) - width) for cell, width in zip(cells, widths, strict=True)]
+def _tabulate_module(*, wide: bool) -> Any:
+    """tabulate, without two modules that take longer to load than the rest of a listing: importlib.metadata, which it
+    asks for its own version, and wcwidth, unless there are characters that may be wide."""
+    if "tabulate" not in sys.modules:
+        version_only = {"version": lambda package: "0", "PackageNotFoundError": LookupError}
+        with _in_place_of("importlib.metadata", **version_only), _in_place_of("wcwidth"):
+            import tabulate
+    import tabulate
+
+    if wide and not tabulate.WIDE_CHARS_MODE:
+        with suppress(ImportError):
+            import wcwidth
+
+            vars(tabulate).update(wcwidth=wcwidth, WIDE_CHARS_MODE=True)
+    return tabulate
+
+
+@contextmanager
+def _in_place_of(name: str, **content: object) -> Iterator[None]:
+    """A stand-in for a module that is not loaded yet; without content it cannot be imported."""
+    if name in sys.modules:
+        yield
+        return
+    stand_in = types.ModuleType(name)
+    vars(stand_in).update(content)
+    sys.modules[name] = stand_in if content else None  # type: ignore[assignment]
+    try:
+        yield
+    finally:
+        del sys.modules[name]

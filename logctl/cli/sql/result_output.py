@@ -9,7 +9,7 @@ from math import isfinite
 from typing import Any, Final
 
 from logctl.admin.listings.columns import Column
-from logctl.admin.listings.text import display_width, neutral, neutral_json
+from logctl.admin.listings.text import neutral, neutral_json
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Layout
 from logctl.common.errors import LogctlError, UsageError
@@ -219,7 +219,7 @@ class TableResultWriter(ResultWriter):
     def _padded(self, index: int, cells: Sequence[str]) -> Sequence[str]:
         if index == len(self._titles) - 1 and not self._are_numbers[index]:
             return cells
-        lengths = list(map(len if all(map(str.isascii, cells)) else display_width, cells))
+        lengths = list(map(len if all(map(str.isascii, cells)) else _cell_count, cells))
         width = self._widths[index] = max(self._widths[index], min(max(lengths), _PADDED_CELLS_MAX))
         pad = str.rjust if self._are_numbers[index] else str.ljust
         return [pad(cell, width + len(cell) - length) for cell, length in zip(cells, lengths, strict=True)]
@@ -247,6 +247,15 @@ def _cells(values: Sequence[Any]) -> Sequence[str]:
     texts = list(map(str if set(map(type, values)) <= {str, int} else value_text, values))
     joined = "".join(texts)
     return texts if joined.isascii() and joined.isprintable() else list(map(neutral, texts))
+
+
+def _cell_count(text: str) -> int:
+    """The width in a terminal."""
+    if text.isascii():
+        return len(text)
+    from wcwidth import wcswidth
+
+    return max(0, int(wcswidth(text))) or len(text)
 
 
 _WRITERS: Final[dict[Format, type[ResultWriter]]] = {

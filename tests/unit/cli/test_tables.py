@@ -63,8 +63,3 @@ def test_a_long_title_takes_two_lines_instead_of_room() -> None:
 
 def test_numbers_are_never_cut() -> None:
     assert lines([NAME, SIZE], [["x" * 40, "1234567890123"]], 20)[1].endswith("1234567890123")
-
-
-def test_cells_are_aligned_by_their_width_in_a_terminal_and_over_several_lines() -> None:
-    rows = [["注文", "1", "first\nsecond"], [" orders ", "120", ""]]
-    assert drawn([NAME, SIZE, STATE], rows).splitlines() == ["注文      1  first", "             second", "orders  120"]
