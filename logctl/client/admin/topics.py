@@ -146,10 +146,7 @@ def delete_topics(
     retry: bool = True,
 ) -> dict[str, LogctlError]:
     """Delete topics with one request; returns the refusals."""
-    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
-
-    topics = [DeleteTopicState(name=name) for name in names]
-    request = DeleteTopicsRequest(topics=topics, topic_names=names, timeout_ms=deadline.left_ms)
+    request = _deletion_request(dict.fromkeys(names, ZERO_UUID), deadline)
     results = cluster.ask(request, deadline, item_codes("responses") if retry else top_level).responses
     return {
         result.name: error
@@ -162,13 +159,19 @@ def delete_topic_by_id(cluster: Cluster, name: str, topic_id: bytes, deadline: D
     """Delete this topic, and no later topic of the same name. Returns the refusal; a topic that is gone is no error.
     A cluster without topic ids (before Apache Kafka 2.8) gets the name, and gets it only once."""
     from logctl.client.coordinators import newest
-    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 
     if topic_id == ZERO_UUID or newest(cluster, "DeleteTopics", deadline) < _DELETES_BY_ID:
         return delete_topics(cluster, [name], deadline).get(name)
-    request = DeleteTopicsRequest([DeleteTopicState(topic_id=topic_id)], [name], deadline.left_ms)
-    [result] = cluster.ask(request, deadline, item_codes("responses")).responses
+    [result] = cluster.ask(_deletion_request({name: topic_id}, deadline), deadline, item_codes("responses")).responses
     return refusal_in(result, f"cannot delete topic {name}", errors.UNKNOWN_TOPIC_ID, name=name)
+
+
+def _deletion_request(topic_ids: Mapping[str, bytes], deadline: Deadline) -> Any:
+    """The request for these topics; those with ZERO_UUID are deleted by name."""
+    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
+
+    topics = [DeleteTopicState(name if uuid == ZERO_UUID else None, uuid) for name, uuid in topic_ids.items()]
+    return DeleteTopicsRequest(topics, list(topic_ids), deadline.left_ms)
 
 
 def describe_topic_partitions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Any]]:
