@@ -5,11 +5,14 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 import pytest
 from support.clients.live_groups import share_member, streams_member
 from support.clusters.engine_matrix import OURS, MatrixCluster, only
+from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 from support.waiting import wait_until
 
@@ -25,12 +28,12 @@ def lag(logctl: Logctl, name: str) -> Any:
     return group
 
 
-def stopped_group(cluster: MatrixCluster, logctl: Logctl, name: str, kind: str) -> None:
+def stopped_group(bootstrap: str, logctl: Logctl, name: str, kind: str) -> None:
     """Create a topic of one partition, and a group without members that has read it."""
     logctl("topic", "create", name, "--partitions", "1")
     logctl("record", "produce", name, stdin=b"read\n")
     if kind != "classic":
-        with (share_member if kind == "share" else streams_member)(cluster.bootstrap, name, name):
+        with (share_member if kind == "share" else streams_member)(bootstrap, name, name):
             pass
     logctl("group", "reset", name, "--topic", name, "--to-latest", "-y")
 
@@ -39,7 +42,7 @@ def stopped_group(cluster: MatrixCluster, logctl: Logctl, name: str, kind: str) 
 @pytest.mark.parametrize("kind", ["streams", "share", "classic"])
 def test_new_partitions_are_not_called_read(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, kind: str) -> None:
     name = fresh("enlarged")
-    stopped_group(cluster, logctl, name, kind)
+    stopped_group(cluster.bootstrap, logctl, name, kind)
     assert lag(logctl, name)["diagnosis"] == "ok"
     logctl("topic", "alter", name, "--partitions", "3", "-y")
     logctl("record", "produce", name, "--partition", "2", stdin=b"unread\n" * 500)
@@ -60,10 +63,22 @@ def test_new_partitions_are_not_called_read(cluster: MatrixCluster, logctl: Logc
         assert (group["diagnosis"], group["total_lag"]) == ("stopped", 500)
     else:
         assert logctl("stream", "describe", name, "-o", "json").json["applications"][0]["lag"] == 500
-    if kind != "classic":
-        health = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"][0]
-        assert "group-stopped" in [cause["kind"] for cause in health["causes"] if cause["subject"] == f"group {name}"]
     logctl("group", "delete", name, "-y")
+
+
+@only(OURS)
+def test_health_names_the_stopped_groups_of_new_partitions(logctl: Logctl, home: Path) -> None:
+    """On a node of its own, because health names only a few of a cluster's stopped groups."""
+    with running_node(home / "node", {"offsets.topic.num.partitions": "1"}) as node:
+        on_node = partial(logctl, env={"LOGCTL_BOOTSTRAP_SERVER": node.address})
+        on_node("config", "set", "--group", "share", "share.auto.offset.reset=earliest", "-y")
+        for kind in ("share", "streams"):
+            stopped_group(node.address, on_node, kind, kind)
+            on_node("topic", "alter", kind, "--partitions", "2", "-y")
+            on_node("record", "produce", kind, "--partition", "1", stdin=b"unread\n")
+        causes = run_command("cluster", "health", "-o", "json", "-b", node.address).json["clusters"][0]["causes"]
+    stopped = {cause["subject"] for cause in causes if cause["kind"] == "group-stopped"}
+    assert stopped == {"group share", "group streams"}
 
 
 @only(OURS)
@@ -79,7 +94,7 @@ def test_a_source_without_offsets_is_not_called_read(cluster: MatrixCluster, log
 @only(OURS)
 def test_the_advised_commands_allow_another_topology(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
     name, other = fresh("changed"), fresh("other")
-    stopped_group(cluster, logctl, name, "streams")
+    stopped_group(cluster.bootstrap, logctl, name, "streams")
     with pytest.raises(LogctlError), streams_member(cluster.bootstrap, name, other):
         pass
     preview = logctl("stream", "reset", name, "--dry-run", "-o", "json")

@@ -95,7 +95,7 @@ def test_offsets_lag_and_sizes_equal_those_of_the_shell(orders: Orders, logctl: 
     assert by_partition(metrics, "kafka_topic_partition_oldest_offset") == {0: 0, 1: 0, 2: 0}
     assert by_partition(metrics, "kafka_consumergroup_current_offset") == {0: 4, 1: 10}
     shown = {row["partition"]: row["lag"] for row in lag["partitions"]}
-    assert by_partition(metrics, "kafka_consumergroup_lag") == shown == {0: 6, 1: 0}
+    assert (by_partition(metrics, "kafka_consumergroup_lag"), shown) == ({0: 6, 1: 0}, {0: 6, 1: 0, 2: None})
     assert metrics.value("kafka_consumergroup_lag_sum") == lag["total_lag"]
     assert metrics.value("kafka_consumergroup_current_offset_sum") == 14
     assert metrics.value("logctl_consumergroup_state", state=lag["state"], type=lag["type"]) == 1

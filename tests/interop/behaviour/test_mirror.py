@@ -162,7 +162,7 @@ def test_a_failover_discards_unreported_acknowledgements_and_keeps_those_of_the_
         patch.setattr(actions, "_committed_offsets", interrupt)
         target.logctl(*failover, code=4)
         accept_all()
-        patch.setattr(share_groups, "share_position", lambda stored, end: SharePosition(*[stored.offset] * 2, None))
+        patch.setattr(share_groups, "share_position", lambda stored, *_: SharePosition(*[stored.offset] * 2, None))
         target.logctl(*failover, code=1)  # without a lag, as on Apache Kafka 4.1
     accept_all()
     assert "acknowledged" in logctl(*failover).err
