@@ -9,7 +9,7 @@ when it changes nothing.
 
 A change whose answer was lost with its controller is repeated until the deadline, if a second copy does no harm
 (`_is_idempotent`). The new controller then carries out the change, or answers that its result exists already;
-`Cluster.change` tells the caller when such an answer may be about the first copy. For any other change, and when no
+`Cluster.change` reports when such an answer may be about the first copy. For any other change, and when no
 controller answers in time, the caller gets the error that the outcome is unknown.
 
 `Cluster` also keeps the leader of each partition. `leaders` refreshes that; `by_leader` groups partitions so that each

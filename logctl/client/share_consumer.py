@@ -2,7 +2,7 @@
 
 Theory of operation
 -------------------
-An acquired record has used one of its deliveries, even if nobody handles it. The consumer therefore never reads ahead:
+An acquired record has used one of its deliveries, even if it is not handled. The consumer therefore never reads ahead:
 `poll` asks one leader at a time, and only for as many records as the caller wants. Leaders take turns. They answer at
 once while any of them has records; after a round without records they share one wait.
 

@@ -41,7 +41,7 @@ def _unready(lag: GroupLag) -> Cause:
 
 
 def _without_share_state(evidence: Evidence, lag: GroupLag) -> Iterator[Cause]:
-    """A user who cannot see __consumer_offsets cannot tell whether the state topic exists."""
+    """Yields nothing if __consumer_offsets is hidden from the user: the state topic may be hidden too."""
     topics = evidence.view.topics
     has_work = any(topic in topics for member in lag.group.members for topic in member.subscribed)
     if has_work and OFFSETS_TOPIC in topics and SHARE_STATE_TOPIC not in topics:

@@ -1,4 +1,4 @@
-"""Writes records to stdout without blocking, and knows which of them have arrived.
+"""Writes records to stdout without blocking, and tracks which of them have arrived.
 
 A record has arrived in a file or at a terminal when it is written and flushed. A pipe loses its content when its reader
 ends, and a reader takes all that the pipe holds, whether it has a use for it or not. A pipe therefore holds one record

@@ -130,7 +130,7 @@ def read_records(
 
 
 def check_stdout_open(group: str) -> None:
-    """Raises UsageError if the command began with stdout closed: the group would move past records that nobody saw."""
+    """Raises UsageError if the command began with stdout closed: the group would move past unread records."""
     if sys.__stdout__ is None:
         raise UsageError(
             f"stdout is closed, so group {group} would lose the records that are read",

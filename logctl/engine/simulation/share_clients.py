@@ -78,7 +78,7 @@ class ShareContext(AdministeredCluster, Protocol):
 
 
 class ShareTopicKeeper(TopicKeeper):
-    """Configures the groups and creates the dead-letter queue first, so a node that knows a topic knows these too."""
+    """Configures the groups and creates the dead-letter queue first, so a node that has a topic has these too."""
 
     world: ShareContext
     delete_probability = 0.01

@@ -38,7 +38,7 @@ _LEAVE: Final = -1
 _SESSION_S: Final = SESSION_TIMEOUT_MS / 1000 / 1.02 - 0.002
 """On the fastest clock."""
 _REBALANCE_TIMEOUT_MS: Final = 3_600_000
-"""Longer than a run: a member cannot know when a revocation began whose response was lost."""
+"""Longer than a run: after a lost response, the start of a revocation is unknown to the member."""
 _NOT_A_MEMBER: Final = frozenset({errors.UNKNOWN_MEMBER_ID, errors.FENCED_MEMBER_EPOCH, errors.GROUP_ID_NOT_FOUND})
 
 Tasks = set[tuple[str, int]]

@@ -159,7 +159,7 @@ def image_of(data: Path, scratch: Path) -> Image:
     return load(RealDisk(), str(scratch), 1 << 30, now_ms=NOW_MS, clean=True).image
 
 
-def test_what_our_node_does_not_serve_goes_through_its_hands_unharmed(tmp_path: Path) -> None:
+def test_a_directory_with_every_feature_returns_to_apache_kafka_unchanged(tmp_path: Path) -> None:
     """A directory as Apache Kafka 4.3.1 formats it for one node that stands alone: with every feature, and its voter
     named in the metadata log. Our node even rewrites that log to a snapshot.
     """

@@ -1,7 +1,7 @@
 """Every answer of the histories in which logctl is meant to differ from Apache Kafka 4.4, under its reason.
 
 A row has a history, a text of Apache Kafka's transcript, and the text that ours has in place of its first occurrence.
-The docstrings of the request handlers, which become docs/reference/protocol.md, tell users of the same differences.
+The docstrings of the request handlers, which become docs/reference/protocol.md, list the same differences.
 """
 
 from __future__ import annotations

@@ -300,6 +300,6 @@ def stored_state(script: Script, topic: str = "t", group: str = "g") -> str:
 
 
 def await_state(script: Script, part: str) -> None:
-    """Wait until the stored state shows these words, and the leader knows that."""
+    """Wait until the stored state shows these words, and the leader has the answer."""
     script.until(lambda: stored_state(script), lambda text: f" {part} " in f" {text} ")
     script.peer.settle()

@@ -19,7 +19,7 @@ def random_history(seed: int) -> History:
 class _RandomHistory:
     """Two differences from Apache Kafka have scripted histories, and are avoided here.
 
-    Apache Kafka delivers the trimmed part of a batch: so no trim ends inside a batch that nobody has fetched. Locks of
+    Apache Kafka delivers the trimmed part of a batch: so no trim ends inside a batch that was never fetched. Locks of
     trimmed records hold its start offset: so a history with trims neither fills the window nor names finished records.
     """
 

@@ -130,7 +130,7 @@ class EpochGroup(Generic[MemberType, TargetType]):
         self, request: OffsetCommitRequest, has_epochs: bool, is_transactional: bool
     ) -> PartitionCheck | None:
         """Return the check for each partition of a commit, or None if all may be committed. `has_epochs`: whether the
-        request's version knows member epochs. Raises WireError."""
+        request's version has member epochs. Raises WireError."""
         raise NotImplementedError
 
     def check_offset_fetch(self, asked: OffsetFetchRequestGroup) -> None:

@@ -272,7 +272,7 @@ def log_config(
     known["segment_bytes"] = config.get("internal_segment_bytes") or config["segment_bytes"]
     if known["remote_storage_enable"]:  # the default policy of the brokers can change after tiering was enabled
         known["cleanup_policy"] -= {"compact"}
-    if topic == SHARE_STATE_TOPIC:  # only its coordinator knows which records are needed, whatever the defaults are
+    if topic == SHARE_STATE_TOPIC:  # only its coordinator trims this topic, whatever the defaults are
         known["cleanup_policy"] = frozenset()
     if topic == METADATA_TOPIC:
         known |= _OF_REMOTE_LOG_METADATA

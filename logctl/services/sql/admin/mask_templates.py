@@ -2,7 +2,7 @@
 
 Theory of operation. Masking rules name places, and never look at a value. So they treat all objects alike that have
 the same frame: the same text around their scalars. For each frequent frame, the rules mask one object that has numbers
-in place of its scalars. The numbers that are left tell which scalars may be shown, and the text between them replaces
+in place of its scalars. The numbers that are left mark which scalars may be shown, and the text between them replaces
 everything else in the objects of that frame. Every other payload goes through the rules. Either way, the result is
 that of the rules, byte for byte.
 """

@@ -7,7 +7,7 @@ stored before it takes effect; the share coordinator's client keeps the order of
 release whose write fails is rolled back. An expiry and the end of archiving take effect even then, because no member
 would repeat them.
 
-An operator resets or deletes the state at the share coordinator, which tells no leader. A leader learns of the reset
+An operator resets or deletes the state at the share coordinator, which notifies no leader. A leader detects the reset
 when a write is fenced, and asks whenever a member adds the partition to its session.
 
 Waiting fetches watch this object, which is stirred whenever records may have become available.
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 OnStored = Callable[[WireError | None], None]
 
 IDLE_MS: Final = 300_000
-"""A share partition without locks that nobody has fetched for so long is dropped from memory."""
+"""A share partition without locks that no member has fetched for so long is dropped from memory."""
 _READS_AT_ONCE: Final = 8
 """Reads that find only aborted or removed records, before other requests get their turn."""
 _CODE_FOR_MEMBERS: Final = {

@@ -125,7 +125,7 @@ class ShareLeader:
             self.broker.waiting.stir(partition)
 
     def apply(self, delta: Delta) -> None:
-        """The image has changed, and the replicas know."""
+        """The image has changed, and the replicas have followed it."""
         if delta.deleted:
             self.loaded_keys = {key for key in self.loaded_keys if key.topic_id in delta.new.topic_names}
         if not _has_share_groups(delta.new):

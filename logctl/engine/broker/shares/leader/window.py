@@ -11,7 +11,7 @@ them without a hole. New records enter only while the window is shorter than the
 
 An acquisition takes effect at once and is not stored. Every way out of "acquired" has two steps: a method marks spans
 as pending and returns them, the owner stores them, and then calls `commit` or `roll_back`. A pending span keeps its
-state, so nobody can acquire or acknowledge it, its lock does not expire, and the start offset stays before it.
+state, so it cannot be acquired or acknowledged, its lock does not expire, and the start offset stays before it.
 
 Records that have failed half of their deliveries go out in ever smaller parts of their unit, and the last attempt has
 one record, so that a bad record does not use up the deliveries of its neighbours.
