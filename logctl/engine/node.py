@@ -53,7 +53,9 @@ if TYPE_CHECKING:
 _SAME_SIGNAL_S: Final = 0.5
 """`timeout` and terminals signal a process and its group, so that one signal arrives twice."""
 _REOPEN_AGAIN_S: Final = 2.0
-_GC_THRESHOLD: Final = (20_000, 20, 50)
+_GC_THRESHOLD: Final = (20_000, 0, 500)
+"""Every second collection includes the middle generation, which keeps that generation small: no request is served
+during a collection, and 400,000 objects take over 100 ms."""
 
 
 def run(
