@@ -123,12 +123,14 @@ def short_rows(bootstrap: str) -> list[Row]:
 @cache
 def apache_class(name: str) -> tuple[str, ...]:
     """The command of one of Apache's scripts without its shell; nothing where there is no Apache Kafka."""
+    from bench.brokers import PEER_VERSION
+
     from logctl.local.jvm.kafka_jars import available, classpath
 
-    if reason := available():
+    if reason := available(PEER_VERSION):
         print(f"without {name}: {reason}", file=sys.stderr)
         return ()
-    return ("java", *SCRIPT_FLAGS, "-cp", classpath(), f"org.apache.kafka.tools.{name}")
+    return ("java", *SCRIPT_FLAGS, "-cp", classpath(PEER_VERSION), f"org.apache.kafka.tools.{name}")
 
 
 def main() -> None:

@@ -17,8 +17,12 @@ from support.clusters.standalone_apache import StandaloneApache
 from support.ports import free_port
 
 from logctl.local.apache import answers
+from logctl.tier.engines import KAFKA_WITH_PLUGIN
 
 BROKERS = ("apache", "logctl")
+PEER_VERSION = KAFKA_WITH_PLUGIN
+"""The newest Apache Kafka on which every comparison runs, also that of tiered storage."""
+UP_OPTIONS = {"apache": ("--engine", "apache", "--kafka-version", PEER_VERSION), "logctl": ("--engine", "logctl")}
 
 COMMON = {
     "num.partitions": "4",
@@ -97,8 +101,14 @@ def broker(name: str, directory: Path, flush: str) -> Broker:
     settings = COMMON | FLUSH[name][flush]
     if name == "logctl":
         return OurNode(directory, free_port(), settings)
+    return apache_node(directory, settings)
+
+
+def apache_node(directory: Path, settings: dict[str, str]) -> StandaloneApache:
+    """A node of Apache Kafka that is not started yet."""
+    ports = free_port(), free_port()
     return StandaloneApache(
-        directory, free_port(), free_port(), settings=settings, heap="1g", jvm_flags=JVM, dies_with_parent=True
+        directory, *ports, settings=settings, version=PEER_VERSION, heap="1g", jvm_flags=JVM, dies_with_parent=True
     )
 
 

@@ -38,7 +38,7 @@ sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 import numpy as np  # noqa: E402
 from bench import process  # noqa: E402
-from bench.brokers import BROKERS, JVM, Broker, OurNode  # noqa: E402
+from bench.brokers import BROKERS, Broker, OurNode, apache_node  # noqa: E402
 from bench.compare import load  # noqa: E402
 from bench.load import payloads  # noqa: E402
 from bench.table import Goal, Samples, in_turn, render  # noqa: E402
@@ -210,10 +210,7 @@ def running(name: str, directory: Path) -> Iterator[Broker]:
     if name == "logctl":
         one = OurNode(directory, free_port(), SETTINGS | {"log.flush.policy": "os"})
     else:
-        settings = SETTINGS | APACHE_BUFFER
-        one = StandaloneApache(
-            directory, free_port(), free_port(), settings=settings, heap="1g", jvm_flags=JVM, dies_with_parent=True
-        )
+        one = apache_node(directory, SETTINGS | APACHE_BUFFER)
     try:
         one.start()
         yield one

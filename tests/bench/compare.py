@@ -35,11 +35,9 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench import process  # noqa: E402
-from bench.brokers import BROKERS, Broker, broker, starting_s  # noqa: E402
+from bench.brokers import BROKERS, PEER_VERSION, Broker, broker, starting_s  # noqa: E402
 from bench.table import GOALS, Samples, in_turn, render  # noqa: E402
 from kafka.admin import KafkaAdminClient, NewTopic  # noqa: E402
-
-from logctl.local.apache import VERSION  # noqa: E402
 
 
 @dataclass(frozen=True)
@@ -226,7 +224,7 @@ def run_starts(scratch: Path, options: argparse.Namespace, samples: Samples) -> 
 
 def circumstances(options: argparse.Namespace, samples: Samples) -> str:
     facts = [
-        f"Apache Kafka {VERSION} (heap 1 GiB, G1)",
+        f"Apache Kafka {PEER_VERSION} (heap 1 GiB, G1)",
         f"logctl on Python {platform.python_version()}",
         f"client confluent-kafka {version('confluent-kafka')}",
         f"{os.cpu_count()} cores",

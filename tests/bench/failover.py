@@ -33,12 +33,12 @@ from typing import Final, NamedTuple
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench.brokers import PEER_VERSION, UP_OPTIONS  # noqa: E402
 from bench.table import verdict  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition  # noqa: E402
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
 from logctl.local import local_nodes  # noqa: E402
-from logctl.local.apache import VERSION  # noqa: E402
 
 TOPIC: Final = "orders"
 PACE_S: Final = 0.005
@@ -60,7 +60,7 @@ class Trio:
     def __init__(self, engine: str, folder: Path) -> None:
         self.engine = engine
         self._folder = folder
-        self._logctl("up", "--engine", engine, "--nodes", "3", "--port", "0", "--detach")
+        self._logctl("up", *UP_OPTIONS[engine], "--nodes", "3", "--port", "0", "--detach")
         self.bootstrap = ",".join(one.addresses[0] for one in self._running())
 
     def _logctl(self, *arguments: str) -> None:
@@ -269,7 +269,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="logctl-bench-", dir=given.directory) as scratch:
         if given.peer_kills or given.peer_stops:
             folder = Path(scratch) / "apache"
-            found[f"Apache Kafka {VERSION}"] = measure("apache", given.peer_kills, given.peer_stops, folder)
+            found[f"Apache Kafka {PEER_VERSION}"] = measure("apache", given.peer_kills, given.peer_stops, folder)
         found["logctl"] = measure("logctl", given.kills, given.stops, Path(scratch) / "logctl")
     print(render(found))
     print_goals(found["logctl"]["gaps"])

@@ -37,7 +37,7 @@ from brokers import BROKERS, broker  # noqa: E402
 from process import cpu_s, peak_rss_mib  # noqa: E402
 from support.clusters.mirror_maker import SCRIPT_FLAGS, running_mirror_maker  # noqa: E402
 from support.clusters.mirrors import MirrorSide  # noqa: E402
-from table import spread, verdict  # noqa: E402
+from table import in_turn, spread, verdict  # noqa: E402
 
 from logctl.client.deadline import Deadline, now_ms  # noqa: E402
 from logctl.client.positions import list_offsets  # noqa: E402
@@ -157,9 +157,9 @@ def measure(load: Load, folder: Path, options: argparse.Namespace) -> tuple[dict
         }
         source, target = (stack.enter_context(side.cluster()) for side in sides)
         rounds: dict[str, list[Round]] = {name: [] for name in copies}
-        for _ in range(options.warm_up + options.times):
-            for name, copy in copies.items():
-                rounds[name].append(copy_round(source, target, copy, load))
+        for number in range(options.warm_up + options.times):
+            for name in in_turn(copies, number):
+                rounds[name].append(copy_round(source, target, copies[name], load))
         memory_mib = {name: peak_rss_mib(copy.process.pid) for name, copy in copies.items()}
     return {name: measured[options.warm_up :] for name, measured in rounds.items()}, memory_mib
 

@@ -46,6 +46,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench import process  # noqa: E402
+from bench.brokers import UP_OPTIONS  # noqa: E402
 from bench.table import Goal, Samples, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 
@@ -167,7 +168,7 @@ class Trio:
         self.killed = 0
 
     def up(self) -> None:
-        arguments = ["--engine", self.engine, "--nodes", str(NODES), "--port", str(self._options.port), "--detach"]
+        arguments = [*UP_OPTIONS[self.engine], "--nodes", str(NODES), "--port", str(self._options.port), "--detach"]
         for setting in self._options.settings:
             arguments += ["-c", setting]
         self._logctl("up", *arguments)

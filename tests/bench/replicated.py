@@ -36,7 +36,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench import process  # noqa: E402
-from bench.brokers import JVM  # noqa: E402
+from bench.brokers import JVM, UP_OPTIONS  # noqa: E402
 from bench.table import Goal, Samples, in_turn, render  # noqa: E402
 from kafka.admin import KafkaAdminClient, NewTopic  # noqa: E402
 from support.ports import free_ports_in_a_row  # noqa: E402
@@ -46,7 +46,7 @@ from logctl.local import local_nodes  # noqa: E402
 NODES = 3
 SETTINGS = {"log.segment.delete.delay.ms": "1000", "min.insync.replicas": "2"}
 CLUSTERS = {
-    "apache": ("--engine", "apache"),
+    "apache": UP_OPTIONS["apache"],
     "os": ("-c", "log.flush.policy=os"),
     "acks": ("-c", "log.flush.policy=acks"),
 }

@@ -35,10 +35,9 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench import process  # noqa: E402
-from bench.brokers import BROKERS, JVM, Broker, OurNode  # noqa: E402
+from bench.brokers import BROKERS, Broker, OurNode, apache_node  # noqa: E402
 from bench.table import Goal, Samples, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
-from support.clusters.standalone_apache import StandaloneApache  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
 from logctl.wire.frames import request_frame  # noqa: E402
@@ -135,9 +134,7 @@ def broker(name: str, directory: Path) -> Broker:
     """Neither flushes what it appends, as Apache comes."""
     if name == "logctl":
         return OurNode(directory, free_port(), SETTINGS | {"log.flush.policy": "os"})
-    return StandaloneApache(
-        directory, free_port(), free_port(), settings=SETTINGS, heap="1g", jvm_flags=JVM, dies_with_parent=True
-    )
+    return apache_node(directory, SETTINGS)
 
 
 @contextmanager

@@ -11,7 +11,6 @@ Both brokers run all the time, and take turns. The first round, which brings a J
 """
 
 import argparse
-import itertools
 import re
 import selectors
 import socket
@@ -32,7 +31,7 @@ from bench import process  # noqa: E402
 from bench.brokers import BROKERS, broker  # noqa: E402
 from bench.cleaner import closing_topic, recorder  # noqa: E402
 from bench.compare import load  # noqa: E402
-from bench.table import Goal, render  # noqa: E402
+from bench.table import Goal, in_turn, render  # noqa: E402
 from support.command_runner import run_command  # noqa: E402
 from support.generators.certificates import Authority  # noqa: E402
 from support.ports import free_port  # noqa: E402
@@ -79,10 +78,11 @@ def main():
         brokers = {name: stack.enter_context(running(name, Path(scratch), authority)) for name in options.brokers}
         for row in options.rows:
             rounds = [1] if row == "java" else range(options.rounds + 1)
-            for number, (name, one) in itertools.product(rounds, brokers.items()):
-                with closing_topic(one, f"{row}-{number}", {}):
-                    note = recorder(samples if number else warming_up, name)
-                    ROWS[row](one, f"{row}-{number}", options.seconds, note)
+            for number in rounds:
+                for name in in_turn(brokers, number):
+                    with closing_topic(brokers[name], f"{row}-{number}", {}):
+                        note = recorder(samples if number else warming_up, name)
+                        ROWS[row](brokers[name], f"{row}-{number}", options.seconds, note)
     print(render(samples, GOALS))
 
 

@@ -26,7 +26,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench import process  # noqa: E402
-from bench.brokers import BROKERS, Broker, broker  # noqa: E402
+from bench.brokers import BROKERS, PEER_VERSION, Broker, broker  # noqa: E402
 from bench.table import Goal, Samples, in_turn, render  # noqa: E402
 from support.clusters.apache import classpath  # noqa: E402
 from support.clusters.share_settings import ONE_STATE_REPLICA, QUICK_SHARES  # noqa: E402
@@ -118,7 +118,7 @@ def main() -> None:
         samples = measure(load, nodes, options)
     print(render(samples, GOALS))
     print(
-        f"Apache Kafka {apache.VERSION} (heap 1 GiB, G1), {options.members} Java share consumers, {options.rounds} "
+        f"Apache Kafka {PEER_VERSION} (heap 1 GiB, G1), {options.members} Java share consumers, {options.rounds} "
         f"rounds of {options.records:,} records, {os.cpu_count()} cores, {time.strftime('%Y-%m-%d')}"
     )
 

@@ -25,7 +25,7 @@ sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench import process  # noqa: E402
 from bench.brokers import BROKERS, broker  # noqa: E402
-from bench.table import Goal, render  # noqa: E402
+from bench.table import Goal, in_turn, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from confluent_kafka import Producer  # noqa: E402
 from support.clients.librdkafka import SILENCE  # noqa: E402
@@ -101,11 +101,11 @@ def measure_commits(mode, brokers, java, options, samples):
             asking.ask(CreateTopicsRequest(topics=topics, timeout_ms=30_000), 5)
         for commit in clients.values():
             commit(each.address, "commits", max(PARTITIONS), options.warm_up)
-    for _ in range(options.rounds):
+    for number in range(options.rounds):
         for client, commit in clients.items():
             for partitions in PARTITIONS:
-                for name, each in brokers.items():
-                    rate = commit(each.address, "commits", partitions, options.seconds)
+                for name in in_turn(brokers, number):
+                    rate = commit(brokers[name].address, "commits", partitions, options.seconds)
                     samples[commit_load(mode, client, partitions)][name].append(rate)
 
 
@@ -128,8 +128,9 @@ def measure_consuming(brokers, java, options, samples):
         store_transactions(each.address)
         for _ in range(5):
             java("consume", each.address, "stored", 1)
-    for _ in range(3 * options.rounds):
-        for name, each in brokers.items():
+    for number in range(3 * options.rounds):
+        for name in in_turn(brokers, number):
+            each = brokers[name]
             before_s = process.cpu_s(each.pid)
             samples[CONSUME][name].append(java("consume", each.address, "stored", 1))
             samples[CONSUME_CPU][name].append(process.cpu_s(each.pid) - before_s)
