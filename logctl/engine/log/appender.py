@@ -28,7 +28,8 @@ from logctl.engine.log.disk import DiskFault, File
 from logctl.engine.log.producer_snapshot import encode as encode_producers
 from logctl.engine.log.recompression import recompressed, target_codec
 from logctl.engine.log.replay import aborted_entry, apply_marker
-from logctl.engine.log.segment import MAX_RELATIVE_OFFSET, Segment
+from logctl.engine.log.scan import MAX_RELATIVE_OFFSET
+from logctl.engine.log.segment import Segment
 from logctl.engine.log.transaction_index import AbortedTransaction
 from logctl.engine.log.validation import (
     CLIENT,

@@ -89,7 +89,7 @@ class LogChecks:
     def suspicion_in(self, offset: int, length_bytes: int) -> Suspicion | None:
         """Check the batches that a `read` from `offset` has returned. Raises DiskFault, WireError."""
         segment, position = self.log.history.locate(offset)
-        scanner = Scanner(segment.file(), position, segment.size, next_offset=segment.base)
+        scanner = Scanner(segment.file(), position, segment.size, next_offset=segment.base, base=segment.base)
         for _ in scanner.chunks():
             if scanner.position >= position + length_bytes:
                 break
@@ -105,7 +105,7 @@ class LogChecks:
             return f"{segment.path('.log')} is missing"
         try:
             offset = log.history.end_at(segment, position) if offset < 0 else offset
-            scanner = Scanner(segment.file(), position, segment.size, next_offset=offset)
+            scanner = Scanner(segment.file(), position, segment.size, next_offset=offset, base=base)
             _, header = next(iter(scanner), (0, None))
         except DiskFault as fault:
             if fault.code != errno.EIO:

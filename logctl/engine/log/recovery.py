@@ -8,7 +8,8 @@ every batch is read and its checksum computed, and the log ends at the first err
   the file is truncated there.
 - A broken batch with a valid one, or another segment, behind it is damage, or writes that reached the disk out of
   order. The log is truncated there too, since a log has no gaps, but what is removed is first copied to
-  `<segment>.log.<position>.damaged`.
+  `<segment>.log.<position>.damaged`. The same holds for a valid batch whose offsets do not fit, and for every cut below
+  the recovery point.
 - Segments behind a truncation, or behind a gap that compaction has not made (`gaps.py`), are set aside as `*.damaged`.
   Those that fit may be restored later (`restored_segments.py`).
 
@@ -284,7 +285,8 @@ class Recovery:
             f"{segment.path('.log')}: {scanner.damage} at position {position}; "
             f"the last {lost} bytes were therefore removed by log recovery"
         )
-        if not is_last or sound_batch_follows(segment.file(), position, size):
+        was_flushed = scanner.next_offset < self._flushed_end or scanner.has_passed_damage
+        if was_flushed or not is_last or sound_batch_follows(segment.file(), position, size):
             note += f" and kept as {segment.keep_tail(position)}"
         self._notes.append(note)
         segment.size = segment.staged_size = position

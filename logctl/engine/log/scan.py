@@ -13,6 +13,7 @@ from logctl.wire.records import CRC_START, HEADER, HEADER_BYTES, LENGTH_PREFIX_B
 Header = tuple[int, int, int, int, int, int, int, int, int, int, int, int, int]
 """The fields of records.BatchHeader as they are on disk: the second one does not count the first 12 bytes."""
 
+MAX_RELATIVE_OFFSET: Final = (1 << 31) - 1
 CHUNK_BYTES: Final = 1 << 20
 _SKIPPING_CHUNK_BYTES: Final = 64 << 10
 _BETWEEN_RESTS: Final = 128
@@ -30,15 +31,26 @@ class Scanner:
     With `check` every checksum is computed; without it the bytes behind the headers are skipped where that saves
     reading. At the end `position` is where the last good batch ends, `next_offset` the offset behind it, and `damage`
     says in words why the scan stopped before `end`, or is empty. A wrong checksum below the offset `check_from` does
-    not stop the scan.
+    not stop the scan, but sets `has_passed_damage`. With the segment's `base` offset, a batch whose offsets no index
+    of that segment could hold is damage too.
     """
 
     def __init__(
-        self, file: Scannable, position: int, end: int, *, next_offset: int, check: bool = True, check_from: int = -_ALL
+        self,
+        file: Scannable,
+        position: int,
+        end: int,
+        *,
+        next_offset: int,
+        check: bool = True,
+        check_from: int = -_ALL,
+        base: int = 1 << 63,
     ) -> None:
         self.position = position
         self.next_offset = next_offset
         self.damage = ""
+        self.has_passed_damage = False
+        self._max_offset = base + MAX_RELATIVE_OFFSET
         self._file = file
         self._end = end
         self._check = check
@@ -94,17 +106,20 @@ class Scanner:
             if following > room:
                 self.damage = "a record batch is cut off"
                 break
+            last_offset = header[0] + header[6]
             if check:
                 if following > have:
                     break
-                if crc32c(chunk[at + CRC_START : following]) != header[4] and header[0] + header[6] >= self._check_from:
-                    self.damage = "a record batch does not match its checksum"
-                    break
-            if header[0] < next_offset:
+                if crc32c(chunk[at + CRC_START : following]) != header[4]:
+                    if last_offset >= self._check_from:
+                        self.damage = "a record batch does not match its checksum"
+                        break
+                    self.has_passed_damage = True
+            if header[0] < next_offset or last_offset > self._max_offset:
                 self.damage = f"a record batch begins at offset {header[0]} instead of {next_offset}"
                 break
             found.append((start + at, header))
-            next_offset = header[0] + header[6] + 1
+            next_offset = last_offset + 1
             at = following
         self.next_offset = next_offset
         self.position = start + at
@@ -122,12 +137,13 @@ class Scanner:
 
 
 def sound_batch_follows(file: File, position: int, end: int) -> bool:
-    """Whether the broken batch at `position` has its full length, and a sound one follows.
+    """Whether a sound batch follows the end of a scan at `position`: right there, with offsets that do not fit, or
+    behind a broken batch of full length.
 
     A write that was torn leaves nothing sound behind the tear; this is damage to what was written, or writes that
     reached the disk out of order.
     """
-    return next_sound_batch(file, position, end) is not None
+    return any(Scanner(file, position, end, next_offset=-1 << 63)) or next_sound_batch(file, position, end) is not None
 
 
 def next_sound_batch(file: File, position: int, end: int) -> tuple[int, int] | None:

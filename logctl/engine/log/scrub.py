@@ -142,7 +142,7 @@ class Scrub:
         base, position, offset = start
         try:
             file = self._disk.open(self._path(base, ".log"))
-            scanner = Scanner(file, position, size, next_offset=offset)
+            scanner = Scanner(file, position, size, next_offset=offset, base=base)
             for batches in scanner.chunks(_BATCHES_PER_STEP):
                 for at, header in batches:
                     check.add(at, header)

@@ -34,7 +34,6 @@ from logctl.wire.record_summary import summarize_records
 from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header
 
 SUFFIXES: Final = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
-MAX_RELATIVE_OFFSET: Final = (1 << 31) - 1
 UNKNOWN: Final = -2
 _COPY_BYTES: Final = 1 << 20
 _SEARCHED_AT_ONCE_BYTES: Final = 1 << 20
@@ -224,7 +223,9 @@ class Segment:
         if growing.times:
             self.max_timestamp = growing.times[-1]
             self.max_timestamp_offset = self.base + growing.time_offsets[-1]
-        scanner = Scanner(self.file(), position, self.size, next_offset=self.base, check=check, check_from=check_from)
+        scanner = Scanner(
+            self.file(), position, self.size, next_offset=self.base, check=check, check_from=check_from, base=self.base
+        )
         for at, header in scanner:
             if at == position > 0 and header[0] + header[6] - self.base != growing.offsets[-1]:
                 scanner.position = position

@@ -76,7 +76,7 @@ class SegmentExport:
     def inspect(self, rest: Rest) -> ExportedIndexes:
         """To be called once. Raises DiskFault, DamagedExport."""
         indexer, unstamped_ms = self._indexer, -1
-        scanner = Scanner(self._file, 0, self.size_bytes, next_offset=self.start_offset)
+        scanner = Scanner(self._file, 0, self.size_bytes, next_offset=self.start_offset, base=self.start_offset)
         for position, header in scanner.resting(rest):
             indexer.note(header[0] + header[6], position, header[1] + LENGTH_PREFIX_BYTES, header[8])
             if header[8] < max(header[7], 0) and header[12] and lacks_max_timestamp(header[5], header[7], header[8]):

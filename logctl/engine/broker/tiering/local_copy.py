@@ -70,7 +70,7 @@ class SoundBatches:
 
     def __init__(self, file: Scannable, size_bytes: int, segment: RemoteSegment, rest: Rest) -> None:
         self.damage = ""
-        self._scanner = Scanner(file, 0, size_bytes, next_offset=segment.start_offset)
+        self._scanner = Scanner(file, 0, size_bytes, next_offset=segment.start_offset, base=segment.start_offset)
         self._segment = segment
         self._rest = rest
 

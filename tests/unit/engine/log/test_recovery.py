@@ -10,7 +10,7 @@ import pytest
 from support.generators.logs import NOW, append, batch, end_transaction, headers, numbered, offsets, real_log, stored
 
 from logctl.engine.log.log import Log, LogConfig
-from logctl.wire.records import read_header
+from logctl.wire.records import CRC_START, read_header
 
 SMALL = LogConfig(segment_bytes=2000, index_interval_bytes=300)
 
@@ -141,6 +141,22 @@ class TestTornWrites:
         aside = sorted(path.name for path in Path(log.path).glob("*.log.damaged"))
         assert aside == [Path(segment.path(".log")).name + ".damaged" for segment in log.segments[2:]]
         assert append(again, batch(1), epoch=3)[0].base_offset == again.end_offset - 1
+
+    @pytest.mark.parametrize("clean", [False, True])
+    @pytest.mark.parametrize("victim", range(4))
+    def test_no_damage_outside_the_checksum_deletes_flushed_bytes(self, tmp_path: Path, victim, clean) -> None:
+        for byte in range(CRC_START):
+            folder = tmp_path / str(byte)
+            folder.mkdir()
+            log = real_log(folder, config=SMALL)
+            append(log, *(numbered(1, number * 2, 2, size=50) for number in range(4)))
+            position = sum(header.length for header in headers(log)[:victim])
+            log.close(clean=True)
+            content = bytearray(last_file(log).read_bytes())
+            content[position + byte] ^= 0x04
+            last_file(log).write_bytes(content)
+            real_log(folder, config=SMALL, clean=clean, recovery_point=log.end_offset).close(clean=True)
+            assert b"".join(path.read_bytes() for path in sorted(Path(log.path).glob("*.log*"))) == content, byte
 
     def test_a_segment_behind_a_gap_is_set_aside(self, tmp_path: Path) -> None:
         log = busy(tmp_path)

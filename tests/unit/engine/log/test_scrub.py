@@ -50,6 +50,10 @@ def rot(path: Path) -> None:
     path.write_bytes(data)
 
 
+def raise_base_offset(path: Path) -> None:
+    path.write_bytes(b"\x01" + path.read_bytes()[1:])
+
+
 def shorten(path: Path) -> None:
     path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
 
@@ -61,7 +65,11 @@ def test_an_intact_log_gives_no_finding(folder: Path) -> None:
 
 @pytest.mark.parametrize(
     ("harm", "says"),
-    [(rot, "does not match its checksum at position 0"), (shorten, "the records between offset 5 and 6 are missing")],
+    [
+        (rot, "does not match its checksum at position 0"),
+        (shorten, "the records between offset 5 and 6 are missing"),
+        (raise_base_offset, "instead of 4 at position 0"),
+    ],
 )
 def test_a_finding_is_confirmed_by_the_log(folder: Path, harm: Callable[[Path], None], says: str) -> None:
     harm(segment(folder, 4))
