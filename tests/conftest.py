@@ -15,6 +15,7 @@ import importlib
 import itertools
 import os
 import signal
+import sys
 from collections.abc import Generator
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -22,6 +23,10 @@ from typing import Final, TypeVar
 
 import pytest
 from hypothesis import HealthCheck, given, settings, strategies
+
+# Without bytecode files, each worker and each process that a test starts would compile all its imports.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+sys.dont_write_bytecode = False
 
 pytest.register_assert_rewrite("support.fixtures", "support.shared")
 settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])

@@ -5,7 +5,9 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 
-from support.syntax_trees import syntax_trees
+from support.syntax_trees import IN_ONE_WORKER, syntax_trees
+
+pytestmark = IN_ONE_WORKER
 
 SCHEMAS = ("logctl/wire/messages/", "logctl/wire/stored/")
 """Kafka's schemas name the structs of each message, and use a name for several of them."""

@@ -11,9 +11,11 @@ from graphlib import TopologicalSorter
 from typing import NamedTuple
 
 import pytest
-from support.syntax_trees import ROOT, syntax_trees
+from support.syntax_trees import IN_ONE_WORKER, ROOT, syntax_trees
 
 from logctl.services.registry.model.packages import PACKAGES
+
+pytestmark = IN_ONE_WORKER
 
 PACKAGE_OF_MODULE = {"google": "protobuf", "grpc_tools": "grpcio-tools", "re2": "google-re2", "yaml": "pyyaml"}
 
@@ -65,7 +67,7 @@ def test_no_files_import_each_other_except_for_types(imports) -> None:
 
 def test_every_package_that_is_imported_or_required_is_declared_for_users(imports) -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    extras = [lines for name, lines in project["optional-dependencies"].items() if name != "test"]
+    extras = [lines for name, lines in project["optional-dependencies"].items() if name not in ("test", "dev")]
     declared = {re.split(r"[^\w-]", line)[0] for lines in (project["dependencies"], *extras) for line in lines}
     modules = {entry.target.split(".")[0] for entry in imports} - sys.stdlib_module_names
     modules -= {"logctl", "pytest"}  # only pytest loads the plugin that imports it

@@ -2,7 +2,9 @@
 
 import ast
 
-from support.syntax_trees import nodes_of
+from support.syntax_trees import IN_ONE_WORKER, nodes_of
+
+pytestmark = IN_ONE_WORKER
 
 OWNERS = {"logctl/common/patterns.py", "logctl/common/regex_spelling.py"}
 OF_FILE_NAMES = {"logctl/admin/contexts/ssh_config.py"}

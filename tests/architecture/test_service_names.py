@@ -11,10 +11,12 @@ import ast
 import re
 from collections.abc import Iterator
 
-from support.syntax_trees import ROOT, nodes_of
+from support.syntax_trees import IN_ONE_WORKER, ROOT, nodes_of
 
 from logctl.admin.changes.resource_kinds import resource_kinds
 from logctl.admin.plugins import SERVICES, load, plugins
+
+pytestmark = IN_ONE_WORKER
 
 LIST = "logctl/admin/plugins.py"
 SHARED = ("logctl/admin/", "logctl/cli/shell/")

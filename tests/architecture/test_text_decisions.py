@@ -9,7 +9,9 @@ import ast
 import re
 
 import pytest
-from support.syntax_trees import nodes_of, syntax_trees
+from support.syntax_trees import IN_ONE_WORKER, nodes_of, syntax_trees
+
+pytestmark = IN_ONE_WORKER
 
 FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",

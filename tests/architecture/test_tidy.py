@@ -9,7 +9,9 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from support.syntax_trees import nodes_of
+from support.syntax_trees import IN_ONE_WORKER, nodes_of
+
+pytestmark = IN_ONE_WORKER
 
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "logctl").rglob("*.py"))

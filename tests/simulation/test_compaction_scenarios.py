@@ -72,6 +72,7 @@ class CompactedCluster(ScriptedCluster):
         return (7, 0) in markers(log) or any(record.value is None for record in committed(log))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("changes_leader", [False, True])
 def test_a_replica_that_was_away_gets_the_tombstone_and_the_abort_marker(changes_leader: bool) -> None:
     cluster = CompactedCluster()
@@ -122,6 +123,7 @@ def test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more() -> N
     cluster.run_script(script())
 
 
+@pytest.mark.slow
 def test_the_scenarios_find_their_planted_bugs(monkeypatch: pytest.MonkeyPatch) -> None:
     continues_a_first_copy_from_another_leader(monkeypatch)
     with pytest.raises(AssertionError, match="deleted"):

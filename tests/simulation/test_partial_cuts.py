@@ -25,6 +25,7 @@ def _write(cluster: ScriptedCluster, values: Iterator[int]) -> Script:
         yield 0.5 if len(answers) > 1 else 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("governor", ["the third", "the leader", "the follower"])
 def test_writes_go_on_while_a_follower_cannot_reach_the_leader(governor: str) -> None:
     cluster, values = DefaultCluster({"min.insync.replicas": "2"}), count(1)

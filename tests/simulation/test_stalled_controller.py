@@ -43,6 +43,7 @@ def suspend_the_controller(cluster: WatchedCluster, after_s: float) -> Script:
     cluster.machines[suspended].go_on()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("request_timeout_ms", ["2000", "10000"])
 @pytest.mark.parametrize("after_s", [0.0, 0.1, 0.2, 0.3, 0.4])
 def test_heartbeats_do_not_wait_for_a_suspended_controller(after_s: float, request_timeout_ms: str) -> None:
@@ -50,6 +51,7 @@ def test_heartbeats_do_not_wait_for_a_suspended_controller(after_s: float, reque
     cluster.run_script(suspend_the_controller(cluster, after_s))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("after_s", [0.0, 0.1, 0.2, 0.3, 0.4])
 def test_a_broker_without_a_vote_finds_the_next_controller_within_its_session(after_s: float) -> None:
     cluster = ClusterWithObserver({"controller.quorum.request.timeout.ms": "10000"})
@@ -83,6 +85,7 @@ def chosen(cluster: WatchedCluster, role: str) -> int:
     return cluster.controller_id() if role == "controller" else cluster.controller_id() % 3 + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("role", "pause_s"), [("follower", 8.0), ("controller", 3.0)])
 def test_a_node_that_is_busy_for_seconds_changes_nothing(role: str, pause_s: float) -> None:
     cluster = DefaultCluster()
@@ -103,6 +106,7 @@ def test_a_node_that_is_busy_for_seconds_changes_nothing(role: str, pause_s: flo
     cluster.run_script(script())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("role", "within_s"), [("follower", 2.5), ("controller", 4.5)])
 @pytest.mark.parametrize("after_s", [0.0, 0.4, 0.8])
 def test_a_lost_machine_is_fenced_long_before_its_session_ends(role: str, within_s: float, after_s: float) -> None:

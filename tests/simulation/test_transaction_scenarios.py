@@ -57,6 +57,7 @@ def test_no_transaction_hangs_on_a_former_leader_that_has_missed_a_deleted_marke
     cluster.run_script(script())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step_ms", [-600_000, 600_000])
 def test_a_timeout_runs_on_at_a_new_coordinator_whose_clock_differs(step_ms: int) -> None:
     cluster = ScriptedCluster(

@@ -8,7 +8,11 @@ from functools import cache
 from pathlib import Path
 from typing import Final, TypeVar
 
+import pytest
+
 ROOT: Final = Path(__file__).parents[2]
+IN_ONE_WORKER: Final = pytest.mark.xdist_group("syntax trees")
+"""The mark of the files that read the trees: parsing takes seconds in each worker."""
 
 Node = TypeVar("Node", bound=ast.AST)
 

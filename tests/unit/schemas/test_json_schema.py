@@ -352,6 +352,7 @@ def test_a_long_choice_whose_branches_all_change_is_within_the_limit():
     assert reasons(new, old) == []
 
 
+@pytest.mark.slow
 def test_a_comparison_with_too_many_steps_is_incompatible():
     writer = schema({"anyOf": [{**INTEGER, "minimum": n, "maximum": n} for n in range(400)]})
     reader = schema({"anyOf": [{**NUMBER, "minimum": n, "maximum": n} for n in range(400)][::-1]})

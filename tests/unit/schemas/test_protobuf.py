@@ -133,6 +133,7 @@ def test_a_text_is_accepted_if_confluent_accepts_it(case):
         assert GetMessageClass(message)().SerializeToString() == b""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CONFLUENT["forms"], ids=range(len(CONFLUENT["forms"])))
 def test_the_forms_that_confluent_stores_have_its_indexes_and_find_each_other(case):
     for form in ("sent", "stored", "normalized", "stored_descriptor"):

@@ -106,6 +106,7 @@ def test_a_message_cut_anywhere_is_refused(kind: Kind) -> None:
         assert read_or_refuse(kind.message, data[:end], version) is None
 
 
+@pytest.mark.slow
 @settings(max_examples=600, deadline=None)
 @given(
     st.sampled_from(list(every_version())),

@@ -91,6 +91,7 @@ def change_at_random(batch: bytearray, random: Random) -> None:
         batch[8:12] = (len(batch) - 12).to_bytes(4)
 
 
+@pytest.mark.slow
 def test_records_of_one_size_are_summarized_and_refused_as_by_a_plain_walk() -> None:
     refused = 0
     for seed in range(1500):

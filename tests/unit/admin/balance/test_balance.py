@@ -50,6 +50,7 @@ def clusters(draw):
     return partitions, goal._replace(then_by="rate" if by == "bytes" and draw(st.booleans()) else None)
 
 
+@pytest.mark.slow
 @given(clusters())
 def test_a_plan_keeps_its_constraints_and_leaves_nothing_to_do(cluster):
     partitions, goal = cluster
@@ -71,6 +72,7 @@ def test_a_plan_keeps_its_constraints_and_leaves_nothing_to_do(cluster):
     assert balance(after(partitions, found), goal).moved == {}
 
 
+@pytest.mark.slow
 @given(clusters(), st.integers(0, 20_000), st.integers(1, 4), st.none() | st.integers(1, 9))
 def test_no_wave_exceeds_a_disk_or_a_limit(cluster, room, per_broker, at_once):
     partitions, goal = cluster

@@ -60,6 +60,7 @@ def even_cluster(chance, brokers):
     return partitions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kind", ["bytes", "replicas", "rate", "both", "leaders", "drain", "replace", "factor", "grow", "fill"]
 )

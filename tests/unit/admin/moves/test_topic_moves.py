@@ -53,6 +53,7 @@ def copies(before, after):
     return sum(len({*new} - {*old}) for old, new in zip(before, after, strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_topics_are_spread_over_brokers_and_racks_and_other_topics_stay(seed):
     chance = random.Random(seed)

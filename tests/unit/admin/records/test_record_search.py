@@ -166,6 +166,7 @@ def _document(chance: random.Random, depth: int = 0) -> object:
     return members if chance.random() < 0.3 else {f"{text()}{index}": member for index, member in enumerate(members)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_any_fragment_of_a_shown_record_finds_the_record(seed: int) -> None:
     chance, decoder = random.Random(seed), PayloadDecoder()

@@ -123,6 +123,7 @@ def test_too_many_connections_are_refused(tmp_path: Path) -> None:
         assert live.connect().ask(HELLO, 3).error_code == errors.NONE
 
 
+@pytest.mark.slow
 def test_who_does_not_read_is_not_read_from_and_gets_everything_in_the_end(tmp_path: Path) -> None:
     """2,000 fetches of 50 KB are asked for, and none is read: the server keeps ranges and little else."""
     limit_bytes = 100_000

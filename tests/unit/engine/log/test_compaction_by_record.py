@@ -27,6 +27,7 @@ def random_record(random: Random, number: int, key_bytes: int) -> NewRecord:
     return NewRecord(random.choice((key,) * 9 + (b"",)), value, headers, NOW + number + random.randint(-99_999, 99))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_what_stays_is_what_a_plain_loop_leaves(seed: int) -> None:
     """Batches of one to a hundred records, keys longer and shorter than what is hashed at once, all codecs."""

@@ -94,6 +94,7 @@ def test_a_derived_file_is_rebuilt(folder: Path, pattern: str, harm: str) -> Non
     assert any(path.stem in note for note in [*log.notes, *log.segments[0].open_files.notes])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["*.index", "*.timeindex", "*.txnindex"])
 def test_every_changed_byte_of_an_index_is_corrected_or_true(folder: Path, pattern: str) -> None:
     """A time entry stays true if its offset moves to a batch with no later timestamp."""
@@ -270,6 +271,7 @@ def test_the_scrub_writes_no_offset_index_after_a_failed_abort_index(
     assert not list(folder.glob("*index"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("segment_number", [0, -1])
 def test_a_search_by_time_is_right_before_the_scrub_whatever_happened_to_the_time_index(tmp_path, segment_number):
     written = real_log(tmp_path, config=CONFIG)

@@ -75,6 +75,7 @@ def test_set_aside_segments_are_restored_with_their_state(disk: SimulatedDisk) -
     assert opened(disk).notes == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("power", [False, True])
 @pytest.mark.parametrize("seed", range(3))
 def test_a_crash_at_any_point_delays_the_restore(power: bool, seed: int) -> None:

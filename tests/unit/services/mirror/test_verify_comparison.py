@@ -217,6 +217,7 @@ def with_fault(dice, records, kind):
     return copies
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["missing", "doubled", "extra", "reordered", "changed"])
 def test_no_map_hides_a_fault(kind):
     for seed in range(40):

@@ -205,6 +205,7 @@ def test_schemas_with_the_same_digest_have_different_guids(registry: RegistryCli
         assert len(registry.get(f"/schemas/guids/{guid}/ids")) == 1
 
 
+@pytest.mark.slow
 def test_references_have_a_limited_depth(registry: RegistryClient) -> None:
     registry.register("s0", A)
     for depth in range(1, 101):

@@ -14,6 +14,7 @@ from support.generators.registry_history import ALIGNING, RECORDED, comparable
 LINES = [json.loads(line) for line in RECORDED.read_text(encoding="utf-8").splitlines()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("history", dict.fromkeys(line[0] for line in LINES))
 def test_a_history_has_confluents_answers(history: str) -> None:
     with running_registry() as registry:

@@ -78,6 +78,7 @@ def meaning(state: RegistryState, content: Content) -> tuple:
     return content, [meaning(state, target) for target in targets]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_replay_after_any_compaction_gives_the_same_state_and_each_id_one_meaning(seed: int) -> None:
     chance, state, log = random.Random(seed), RegistryState(), []

@@ -98,6 +98,7 @@ def pulled(database, text: str, *, is_lenient: bool = True) -> tuple[duckdb.Duck
     return database.execute(select), list(translation.notices)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_generated_expressions_have_the_same_values_and_types_in_both_forms(database, tmp_path, seed):
     chance, items = random.Random(seed), []

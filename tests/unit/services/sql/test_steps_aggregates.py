@@ -149,6 +149,7 @@ def test_distinct_values_leave_the_state_with_their_window(start):
     assert query.pipeline.state_rows() == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_sessions_merge_their_values_and_leave_none_behind(start, seed):
     rng = random.Random(seed)

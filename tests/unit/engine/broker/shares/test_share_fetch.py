@@ -360,6 +360,7 @@ def test_a_lowered_share_version_ends_all_sessions(node, ann):
     assert len(node.broker.share_leader.sessions) == len(node.broker.share_leader.partitions) == 0
 
 
+@pytest.mark.slow
 def test_finished_fetches_and_idle_partitions_keep_no_memory(node, ann, bob):
     """KAFKA-19389."""
     bob.start_fetch(max_wait_ms=5000, max_bytes=1, min_bytes=1)

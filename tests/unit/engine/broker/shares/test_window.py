@@ -234,6 +234,7 @@ class History:
         assert window.complete_count() == len(complete)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(0, 60, 20))
 def test_random_histories_agree_with_a_model_of_single_offsets(seed):
     for history in map(History, range(seed, seed + 20)):
