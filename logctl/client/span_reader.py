@@ -234,6 +234,9 @@ class SpanReader(PartitionFetcher[FetchCursor]):
                 batch, header, is_read = entry
                 walked.append(entry)
                 if stop is not None and header.base_offset >= stop:
+                    if header.base_offset > max(cursor.offset, answer.high_watermark):
+                        reason = f"its base offset {header.base_offset} is beyond the end of the partition"
+                        raise WireError(errors.CORRUPT_MESSAGE, reason)
                     cursor.seek(stop)
                     break
                 if is_read:

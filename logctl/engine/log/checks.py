@@ -21,7 +21,7 @@ from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import EpochRange, LeaderEpochs
 from logctl.engine.log.gaps import Gaps
 from logctl.engine.log.index import GrowingIndex
-from logctl.engine.log.scan import Scanner, next_sound_batch
+from logctl.engine.log.scan import Scanner, next_sound_batch, segment_offsets
 from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
 from logctl.engine.log.segment import Segment
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
@@ -86,10 +86,16 @@ class LogChecks:
         segment = self.log.history.segments[self.log.history.index_of(base)]
         return segment if segment.base == base else None
 
+    def _offsets(self, segment: Segment) -> range:
+        at = self.log.history.index_of(segment.base)
+        return segment_offsets(*self.log.history.bases[at : at + 2])
+
     def suspicion_in(self, offset: int, length_bytes: int) -> Suspicion | None:
         """Check the batches that a `read` from `offset` has returned. Raises DiskFault, WireError."""
         segment, position = self.log.history.locate(offset)
-        scanner = Scanner(segment.file(), position, segment.size, next_offset=segment.base, base=segment.base)
+        scanner = Scanner(
+            segment.file(), position, segment.size, next_offset=segment.base, offsets=self._offsets(segment)
+        )
         for _ in scanner.chunks():
             if scanner.position >= position + length_bytes:
                 break
@@ -105,7 +111,9 @@ class LogChecks:
             return f"{segment.path('.log')} is missing"
         try:
             offset = log.history.end_at(segment, position) if offset < 0 else offset
-            scanner = Scanner(segment.file(), position, segment.size, next_offset=offset, base=base)
+            scanner = Scanner(
+                segment.file(), position, segment.size, next_offset=offset, offsets=self._offsets(segment)
+            )
             _, header = next(iter(scanner), (0, None))
         except DiskFault as fault:
             if fault.code != errno.EIO:

@@ -21,6 +21,12 @@ _BETWEEN_RESTS: Final = 128
 _ALL: Final = 1 << 62
 
 
+def segment_offsets(base: int, following: int | None = None) -> range:
+    """The offsets that the segment from `base` on can hold; `following` is the next segment's base offset."""
+    end = base + MAX_RELATIVE_OFFSET + 1
+    return range(base, end if following is None else min(end, following))
+
+
 class Scannable(Protocol):
     def pread_into(self, buffer: bytearray | memoryview, position: int) -> int: ...
 
@@ -31,8 +37,10 @@ class Scanner:
     With `check` every checksum is computed; without it the bytes behind the headers are skipped where that saves
     reading. At the end `position` is where the last good batch ends, `next_offset` the offset behind it, and `damage`
     says in words why the scan stopped before `end`, or is empty. A wrong checksum below the offset `check_from` does
-    not stop the scan, but sets `has_passed_damage`. With the segment's `base` offset, a batch whose offsets no index
-    of that segment could hold is damage too.
+    not stop the scan, but sets `has_passed_damage`.
+
+    No checksum covers a batch's base offset. With `offsets`, those that the segment can hold, the scan also stops at a
+    batch whose base offset was raised.
     """
 
     def __init__(
@@ -44,13 +52,13 @@ class Scanner:
         next_offset: int,
         check: bool = True,
         check_from: int = -_ALL,
-        base: int = 1 << 63,
+        offsets: range | None = None,
     ) -> None:
         self.position = position
         self.next_offset = next_offset
         self.damage = ""
         self.has_passed_damage = False
-        self._max_offset = base + MAX_RELATIVE_OFFSET
+        self._offsets = offsets
         self._file = file
         self._end = end
         self._check = check
@@ -115,7 +123,7 @@ class Scanner:
                         self.damage = "a record batch does not match its checksum"
                         break
                     self.has_passed_damage = True
-            if header[0] < next_offset or last_offset > self._max_offset:
+            if header[0] != next_offset and not self._may_follow(next_offset, header, chunk, start, following):
                 self.damage = f"a record batch begins at offset {header[0]} instead of {next_offset}"
                 break
             found.append((start + at, header))
@@ -124,6 +132,17 @@ class Scanner:
         self.next_offset = next_offset
         self.position = start + at
         return found
+
+    def _may_follow(self, next_offset: int, header: Header, chunk: memoryview, start: int, following: int) -> bool:
+        """Whether compaction can explain a batch that does not begin at `next_offset`. It cannot if the next batch,
+        at `following` in the chunk, continues as if there were no gap."""
+        if header[0] < next_offset or self._offsets is None:
+            return header[0] > next_offset
+        next_base = bytearray(chunk[following : following + 8])
+        if len(next_base) < 8 and start + following + 8 <= self._end:
+            self._file.pread_into(next_base := bytearray(8), start + following)
+        is_raised = len(next_base) == 8 and int.from_bytes(next_base) == next_offset + header[6] + 1
+        return header[0] + header[6] in self._offsets and not is_raised
 
     def _larger(self, buffer: memoryview, count: int) -> memoryview:
         """A buffer for a batch that did not fit; no buffer helps when the file itself ends here."""

@@ -22,7 +22,7 @@ from logctl.engine.log.index import GrowingIndex
 from logctl.engine.log.index_check import IndexCheck
 from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.replay import replay_producers
-from logctl.engine.log.scan import Scanner, next_sound_batch
+from logctl.engine.log.scan import Scanner, next_sound_batch, segment_offsets
 from logctl.engine.log.segment import OpenFiles, Segment
 from logctl.engine.log.transaction_index import AbortedTransaction
 
@@ -119,7 +119,7 @@ class Scrub:
         suspicions: list[Suspicion] = []
         end = Suspicion(base, 0, base)
         while end.position < size:
-            end = yield from self._batches(end, size, check)
+            end = yield from self._batches(end, size, following, check)
             if end.position < size:
                 suspicions.append(end)
                 end = self._behind_damage(end, size, following)
@@ -137,12 +137,14 @@ class Scrub:
             None if following is None else self._lost_snapshot(base, size, following, is_readable=is_readable),
         )
 
-    def _batches(self, start: Suspicion, size: int, check: IndexCheck) -> Generator[int, None, Suspicion]:
+    def _batches(
+        self, start: Suspicion, size: int, following: int | None, check: IndexCheck
+    ) -> Generator[int, None, Suspicion]:
         """Read from `start` on; returns the end of the sound batches."""
         base, position, offset = start
         try:
             file = self._disk.open(self._path(base, ".log"))
-            scanner = Scanner(file, position, size, next_offset=offset, base=base)
+            scanner = Scanner(file, position, size, next_offset=offset, offsets=segment_offsets(base, following))
             for batches in scanner.chunks(_BATCHES_PER_STEP):
                 for at, header in batches:
                     check.add(at, header)

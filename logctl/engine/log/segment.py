@@ -27,7 +27,7 @@ from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import Disk, File, RealDisk, RealFile
 from logctl.engine.log.lost_abort_index import restore_abort_index
-from logctl.engine.log.scan import Scanner
+from logctl.engine.log.scan import Scanner, segment_offsets
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
 from logctl.wire.errors import WireError
 from logctl.wire.record_summary import summarize_records
@@ -223,8 +223,9 @@ class Segment:
         if growing.times:
             self.max_timestamp = growing.times[-1]
             self.max_timestamp_offset = self.base + growing.time_offsets[-1]
+        file, offsets = self.file(), segment_offsets(self.base)
         scanner = Scanner(
-            self.file(), position, self.size, next_offset=self.base, check=check, check_from=check_from, base=self.base
+            file, position, self.size, next_offset=self.base, check=check, check_from=check_from, offsets=offsets
         )
         for at, header in scanner:
             if at == position > 0 and header[0] + header[6] - self.base != growing.offsets[-1]:

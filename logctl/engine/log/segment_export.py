@@ -15,7 +15,7 @@ from logctl.engine.log.disk import DiskFault, File
 from logctl.engine.log.producer_snapshot import encode as encode_producers
 from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.replay import replay_producers
-from logctl.engine.log.scan import Header, Scanner
+from logctl.engine.log.scan import Header, Scanner, segment_offsets
 from logctl.engine.log.segment import Segment
 from logctl.wire.errors import WireError
 from logctl.wire.record_summary import summarize_records
@@ -76,7 +76,9 @@ class SegmentExport:
     def inspect(self, rest: Rest) -> ExportedIndexes:
         """To be called once. Raises DiskFault, DamagedExport."""
         indexer, unstamped_ms = self._indexer, -1
-        scanner = Scanner(self._file, 0, self.size_bytes, next_offset=self.start_offset, base=self.start_offset)
+        scanner = Scanner(
+            self._file, 0, self.size_bytes, next_offset=self.start_offset, offsets=segment_offsets(self.start_offset)
+        )
         for position, header in scanner.resting(rest):
             indexer.note(header[0] + header[6], position, header[1] + LENGTH_PREFIX_BYTES, header[8])
             if header[8] < max(header[7], 0) and header[12] and lacks_max_timestamp(header[5], header[7], header[8]):

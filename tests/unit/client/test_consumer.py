@@ -75,6 +75,14 @@ def test_an_empty_topic_is_read_to_its_end_at_once(logs: ScriptedLogs) -> None:
     assert read(logs) == ([], [])
 
 
+def test_a_base_offset_beyond_the_end_is_damage_and_not_the_end(logs: ScriptedLogs) -> None:
+    logs.partitions[0].end = 256
+    logs.partitions[0].add(b"a")
+    logs.partitions[0].end = 1
+    with pytest.raises(OperationFailed, match="base offset 256 is beyond the end of the partition"):
+        read(logs)
+
+
 def test_records_that_compaction_removed_at_the_end_are_not_waited_for(logs: ScriptedLogs) -> None:
     logs.partitions[0].add(b"a")
     logs.partitions[0].end = 5

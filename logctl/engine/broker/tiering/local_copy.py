@@ -15,7 +15,7 @@ from logctl.engine.log import producer_snapshot
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.replay import replay_producers
-from logctl.engine.log.scan import Header, Scannable, Scanner
+from logctl.engine.log.scan import Header, Scannable, Scanner, segment_offsets
 from logctl.engine.log.segment import Segment
 from logctl.engine.log.transaction_index import encode as encode_aborted
 from logctl.tier.objects import IndexKind
@@ -70,7 +70,9 @@ class SoundBatches:
 
     def __init__(self, file: Scannable, size_bytes: int, segment: RemoteSegment, rest: Rest) -> None:
         self.damage = ""
-        self._scanner = Scanner(file, 0, size_bytes, next_offset=segment.start_offset, base=segment.start_offset)
+        self._scanner = Scanner(
+            file, 0, size_bytes, next_offset=segment.start_offset, offsets=segment_offsets(segment.start_offset)
+        )
         self._segment = segment
         self._rest = rest
 

@@ -39,7 +39,7 @@ from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, Cleani
 from logctl.engine.log.compaction.transactions import CleanedTransactions
 from logctl.engine.log.disk import Disk, File
 from logctl.engine.log.interrupted_compaction import CLEANED
-from logctl.engine.log.scan import MAX_RELATIVE_OFFSET, Header, Scanner
+from logctl.engine.log.scan import MAX_RELATIVE_OFFSET, Header, Scanner, segment_offsets
 from logctl.engine.log.scrub import Suspicion
 from logctl.engine.log.segment import Segment
 from logctl.wire import records
@@ -154,7 +154,7 @@ class Cleaning:
         """The batches of a segment, checked, many at a time. Raises DiskFault, and WireError for damage."""
         file = self.plan.disk.open(segment.path)
         try:
-            scanner = Scanner(file, 0, segment.size, next_offset=segment.base, base=segment.base)
+            scanner = Scanner(file, 0, segment.size, next_offset=segment.base, offsets=segment_offsets(segment.base))
             wanted = _READ_TOGETHER_BYTES
             while scanner.position < segment.size and not scanner.damage:
                 start = scanner.position

@@ -50,10 +50,6 @@ def rot(path: Path) -> None:
     path.write_bytes(data)
 
 
-def raise_base_offset(path: Path) -> None:
-    path.write_bytes(b"\x01" + path.read_bytes()[1:])
-
-
 def shorten(path: Path) -> None:
     path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
 
@@ -65,17 +61,25 @@ def test_an_intact_log_gives_no_finding(folder: Path) -> None:
 
 @pytest.mark.parametrize(
     ("harm", "says"),
-    [
-        (rot, "does not match its checksum at position 0"),
-        (shorten, "the records between offset 5 and 6 are missing"),
-        (raise_base_offset, "instead of 4 at position 0"),
-    ],
+    [(rot, "does not match its checksum at position 0"), (shorten, "the records between offset 5 and 6 are missing")],
 )
 def test_a_finding_is_confirmed_by_the_log(folder: Path, harm: Callable[[Path], None], says: str) -> None:
     harm(segment(folder, 4))
     [found] = suspicions(folder)
     assert found.base == 4
     assert says in opened(folder).checks.damage_at(*found)
+
+
+@pytest.mark.parametrize("offset", [4, 5])
+@pytest.mark.parametrize("raised_by", [1, 256, 1 << 40])
+def test_a_raised_base_offset_is_found_at_its_batch(folder: Path, offset: int, raised_by: int) -> None:
+    data = bytearray(segment(folder, 4).read_bytes())
+    position = (offset - 4) * len(data) // 2
+    data[position : position + 8] = (offset + raised_by).to_bytes(8)
+    segment(folder, 4).write_bytes(data)
+    [found] = suspicions(folder)
+    assert found == Suspicion(4, position, offset)
+    assert f"begins at offset {offset + raised_by} instead of {offset}" in opened(folder).checks.damage_at(*found)
 
 
 def test_a_missing_segment_is_found(folder: Path) -> None:
