@@ -107,7 +107,7 @@ def test_references_are_used_by_the_validator_and_by_the_rules(identity, name):
     [
         ({**DRAFT_4, **having(), "required": []}, "#/required", {}, 1),
         ({**TEXT, "examples": "a"}, "#/examples", "a", 1),
-        ({**TEXT, "pattern": r"\A[a-z]+\z"}, "#", "ab", "ab\n"),
+        ({**TEXT, "pattern": r"\A[\w-.]+\z"}, "#", "ab", "ab\n"),
         ({"patternProperties": {r"^[\w-.]+$": INTEGER}} | CLOSED, "#", {"a-.": 1}, {"a/": 1}),
         ({**TEXT, "definitions": {"a": {"$ref": "#/gone"}}}, "#/definitions/a/$ref", "a", 1),
         ({"$ref": "#/$defs/a", "definitions": {"a": TEXT}}, "#/$ref", "a", 1),
