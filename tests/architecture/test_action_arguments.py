@@ -7,12 +7,13 @@ import inspect
 from functools import partial
 from typing import Any, is_typeddict
 
+import pytest
 from support.syntax_trees import IN_ONE_WORKER, nodes_of
 
 from logctl.admin.changes.resource_kinds import resource_kinds
 from logctl.admin.plugins import load
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 
 def arguments_type(action: Any) -> Any:

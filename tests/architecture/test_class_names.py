@@ -5,9 +5,10 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 
+import pytest
 from support.syntax_trees import IN_ONE_WORKER, syntax_trees
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 SCHEMAS = ("logctl/wire/messages/", "logctl/wire/stored/")
 """Kafka's schemas name the structs of each message, and use a name for several of them."""

@@ -15,7 +15,7 @@ from support.syntax_trees import IN_ONE_WORKER, ROOT, syntax_trees
 
 from logctl.services.registry.model.packages import PACKAGES
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 PACKAGE_OF_MODULE = {"google": "protobuf", "grpc_tools": "grpcio-tools", "re2": "google-re2", "yaml": "pyyaml"}
 

@@ -2,9 +2,10 @@
 
 import ast
 
+import pytest
 from support.syntax_trees import IN_ONE_WORKER, nodes_of
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 OWNERS = {"logctl/common/patterns.py", "logctl/common/regex_spelling.py"}
 OF_FILE_NAMES = {"logctl/admin/contexts/ssh_config.py"}

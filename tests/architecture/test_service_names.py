@@ -11,12 +11,13 @@ import ast
 import re
 from collections.abc import Iterator
 
+import pytest
 from support.syntax_trees import IN_ONE_WORKER, ROOT, nodes_of
 
 from logctl.admin.changes.resource_kinds import resource_kinds
 from logctl.admin.plugins import SERVICES, load, plugins
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 LIST = "logctl/admin/plugins.py"
 SHARED = ("logctl/admin/", "logctl/cli/shell/")

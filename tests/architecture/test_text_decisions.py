@@ -11,7 +11,7 @@ import re
 import pytest
 from support.syntax_trees import IN_ONE_WORKER, nodes_of, syntax_trees
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",

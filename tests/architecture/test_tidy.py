@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from support.syntax_trees import IN_ONE_WORKER, nodes_of
 
-pytestmark = IN_ONE_WORKER
+pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "logctl").rglob("*.py"))

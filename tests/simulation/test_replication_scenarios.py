@@ -22,6 +22,8 @@ from logctl.wire.messages.alter_partition_reassignments import (
 )
 from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
 
+pytestmark = pytest.mark.slow
+
 
 def test_kip_101_a_new_leader_keeps_records_above_its_own_high_watermark() -> None:
     """First scenario of KIP-101: a follower has the record, but not the high watermark, when both nodes fail."""
@@ -310,7 +312,6 @@ BUGS: dict[Plant, Callable[[], None]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plant", BUGS, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_fails_its_scenario(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     plant(monkeypatch)

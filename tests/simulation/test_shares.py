@@ -11,6 +11,8 @@ from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.share_invariants import ACCEPT, GAP, REJECT, RELEASE
 from logctl.engine.simulation.shares import ShareSimulation
 
+pytestmark = pytest.mark.slow
+
 MINUTES = 0.2
 ATTEMPTS = 20
 
@@ -26,14 +28,13 @@ def play(nodes: int, seed: int) -> ShareSimulation:
     return simulation
 
 
-@pytest.mark.parametrize(("nodes", "seed"), [(1, 1), pytest.param(3, 4, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("nodes", "seed"), [(1, 1), (3, 4)])
 def test_every_invariant_holds(nodes: int, seed: int) -> None:
     deliveries = play(nodes, seed).ledger.deliveries()
     assert {lent.verdict for lent in deliveries if lent.answer} == {GAP, ACCEPT, RELEASE, REJECT}
     assert any(lent.count == lent.fetch.session.group.delivery_limit for lent in deliveries)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plant", SHARES, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_violates_its_invariant(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     beginning, first_seed = SHARES[plant]

@@ -12,6 +12,8 @@ from logctl.engine.simulation.machine import Machine
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 
+pytestmark = pytest.mark.slow
+
 
 class WatchedCluster(ScriptedCluster):
     """`fenced` are the brokers that were fenced after `watch`."""
@@ -43,7 +45,6 @@ def suspend_the_controller(cluster: WatchedCluster, after_s: float) -> Script:
     cluster.machines[suspended].go_on()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("request_timeout_ms", ["2000", "10000"])
 @pytest.mark.parametrize("after_s", [0.0, 0.1, 0.2, 0.3, 0.4])
 def test_heartbeats_do_not_wait_for_a_suspended_controller(after_s: float, request_timeout_ms: str) -> None:
@@ -51,7 +52,6 @@ def test_heartbeats_do_not_wait_for_a_suspended_controller(after_s: float, reque
     cluster.run_script(suspend_the_controller(cluster, after_s))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("after_s", [0.0, 0.1, 0.2, 0.3, 0.4])
 def test_a_broker_without_a_vote_finds_the_next_controller_within_its_session(after_s: float) -> None:
     cluster = ClusterWithObserver({"controller.quorum.request.timeout.ms": "10000"})
@@ -85,7 +85,6 @@ def chosen(cluster: WatchedCluster, role: str) -> int:
     return cluster.controller_id() if role == "controller" else cluster.controller_id() % 3 + 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("role", "pause_s"), [("follower", 8.0), ("controller", 3.0)])
 def test_a_node_that_is_busy_for_seconds_changes_nothing(role: str, pause_s: float) -> None:
     cluster = DefaultCluster()
@@ -106,7 +105,6 @@ def test_a_node_that_is_busy_for_seconds_changes_nothing(role: str, pause_s: flo
     cluster.run_script(script())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("role", "within_s"), [("follower", 2.5), ("controller", 4.5)])
 @pytest.mark.parametrize("after_s", [0.0, 0.4, 0.8])
 def test_a_lost_machine_is_fenced_long_before_its_session_ends(role: str, within_s: float, after_s: float) -> None:
@@ -134,7 +132,6 @@ PUNCTUAL_S = 12.0
 """After its start, a cluster counts as punctual by then."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("role", "pause_s", "after_s", "cluster_type"),
     [
@@ -194,7 +191,6 @@ def test_a_node_that_is_suddenly_busy_in_a_punctual_cluster_is_not_fenced(role: 
     cluster.run_script(script())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("late", "late_s", "between_s"),
     [(["follower"], 1.8, 20.0), (["controller"], 1.8, 20.0), (["follower", "controller"], 5.0, 0.0)],

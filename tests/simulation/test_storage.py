@@ -10,12 +10,17 @@ from support.fakes.planted_in_storage import STORAGE
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.storage import StorageSimulation
 
+pytestmark = pytest.mark.slow
+
 MINUTES = 0.3
 ATTEMPTS = 30
 SEEDS = [
     (1, 0),
     (3, 0),
-    *(pytest.param(nodes, seed, marks=pytest.mark.slow) for nodes, seed in ((1, 1), (1, 2), (1, 3), (3, 1))),
+    (1, 1),
+    (1, 2),
+    (1, 3),
+    (3, 1),
     pytest.param(1, 51, id="a stop on a full disk"),
     pytest.param(1, 452, id="an empty segment whose name was never synced"),
     pytest.param(1, 646, id="retention after a producer snapshot was lost"),
@@ -33,7 +38,6 @@ def test_every_invariant_holds(nodes: int, seed: int) -> None:
         raise
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plant", STORAGE, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_violates_its_invariant(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     first_seed, invariant = STORAGE[plant]

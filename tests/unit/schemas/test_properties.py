@@ -22,6 +22,8 @@ from google.protobuf.message_factory import GetMessageClass
 from logctl.schemas.compatibility import incompatibilities
 from logctl.schemas.formats import InvalidSchema, parse
 
+pytestmark = pytest.mark.slow
+
 ROUNDS = int(os.environ.get("SCHEMA_ROUNDS", "1"))
 
 
@@ -166,7 +168,6 @@ def json_value(random, depth=0):
     )
 
 
-@pytest.mark.slow
 def test_a_compatible_json_reader_accepts_the_values_of_the_writer():
     accepted = 0
     for random, writer, reader in versions("JSON", json_text, 200):
@@ -290,7 +291,6 @@ def damaged_descriptor(random, text):
     return base64.b64encode(data).decode()
 
 
-@pytest.mark.slow
 @each_format
 def test_a_damaged_schema_is_refused_as_invalid_or_is_fully_usable(schema_type, generate, capfd):
     outcomes = set()

@@ -34,6 +34,8 @@ from logctl.wire.primitives import MalformedMessage, uvarint, uvarint_bytes
 from logctl.wire.schema import Message
 from logctl.wire.stored.framing import GROUPS, read_control_record, read_metadata_record
 
+pytestmark = pytest.mark.slow
+
 NASTY = (b"\0", b"\xff" * 4, b"\xff" * 10, b"\x7f\xff\xff\xff", b"\x80\0\0\0", b"\xff\xff\xff\xff\x0f", b"\x80" * 5)
 
 Damage = Callable[[random.Random, bytes], bytes]
@@ -106,7 +108,6 @@ def test_a_message_cut_anywhere_is_refused(kind: Kind) -> None:
         assert read_or_refuse(kind.message, data[:end], version) is None
 
 
-@pytest.mark.slow
 @settings(max_examples=600, deadline=None)
 @given(
     st.sampled_from(list(every_version())),
@@ -251,7 +252,6 @@ def array_paths(cls: StructType, version: int) -> Iterator[list[Any]]:
                 yield from ([entry, *path] for path in array_paths(inner, version))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.name)
 def test_the_heaviest_element_is_within_the_stated_bound(kind: Kind) -> None:
     """A small element weighs at most 512 bytes as an object, a large one at most 32 times its own size."""

@@ -20,6 +20,8 @@ from logctl.engine.controller.config_types import ConfigType, as_text, normal
 from logctl.engine.controller.topic_configs import Layers, typed_configs
 from logctl.wire.errors import WireError
 
+pytestmark = pytest.mark.slow
+
 MEANT: Final = (
     (r"\w+ \S+(class|class.name) .*", "whether there is a Java class of a name cannot be known here"),
     (r"broker replica.selector.class .*", "Apache Kafka finds out later, and then does not start"),

@@ -30,6 +30,8 @@ from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.source_inventory import InventoryGroup, SourceInventory
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource, PatternType
 
+pytestmark = pytest.mark.slow
+
 TOPIC, GROUP = AccountKind.TOPIC, AccountKind.GROUP
 DEFINITION = MirrorDefinition("old", "old", "id", "old", "new")
 SESSION = SimpleNamespace(context="new")

@@ -22,6 +22,8 @@ from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT, placeho
 from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries, subject_states
 from logctl.services.mirror.model.definition import MirrorDefinition
 
+pytestmark = pytest.mark.slow
+
 DEFINITION = MirrorDefinition("a", "a", "id", "a", "b", copies_schemas=True)
 REFERRER = json.dumps({"type": "record", "name": "Cart", "fields": [{"name": "order", "type": "Order"}]})
 

@@ -21,6 +21,8 @@ from logctl.admin.records.schemas import RecordSchemas
 from logctl.security.http_json import JsonService
 from logctl.wire.records import NewRecord, Record
 
+pytestmark = pytest.mark.slow
+
 CASES = {
     name: case["steps"]
     for path in sorted(Path(__file__).with_name("java_clients").glob("*.yaml"))

@@ -27,6 +27,8 @@ from logctl.schemas.protobuf.descriptors import pool_of
 from logctl.security.http_json import JsonService
 from logctl.wire.records import Record
 
+pytestmark = pytest.mark.slow
+
 RELEASED = json.loads((Path(__file__).parents[3] / "released/f93c5efa/protobuf.json").read_text())["cases"]
 MESSAGES = "message Created { string who = 1; } message Cancelled { string reason = 1; }"
 ENTRY = "message LabelsEntry { option map_entry = true; string key = 1; string value = 2; }"

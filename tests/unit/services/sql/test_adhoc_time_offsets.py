@@ -10,6 +10,8 @@ import pytest
 from logctl.services.sql.model.adhoc.time_offsets import with_offsets
 from logctl.services.sql.model.database import open_database
 
+pytestmark = pytest.mark.slow
+
 TEXT = "'2026-01-31T00:30:00+02:00'"
 MOMENT = datetime(2026, 1, 30, 22, 30)
 

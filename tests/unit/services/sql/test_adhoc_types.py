@@ -18,6 +18,8 @@ from logctl.services.sql.model.arrow import PulledStream
 from logctl.services.sql.model.database import open_database
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def database(tmp_path_factory):

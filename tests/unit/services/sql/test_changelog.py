@@ -12,6 +12,8 @@ from logctl.services.sql.model.continuous.keyed_state import KeyedState
 from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.database import open_database
 
+pytestmark = pytest.mark.slow
+
 VALUES = {
     "HUGEINT": ["170141183460469231731687303715884105727", "-170141183460469231731687303715884105727"],
     "BIGNUM": [f"'-{'9' * 60}'"],
@@ -64,7 +66,6 @@ def test_every_value_is_restored_exactly(value_type, tmp_path):
     assert second.text() == first.text()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 def test_random_changes_are_restored_before_during_and_after_snapshots(seed, tmp_path, small_snapshots):
     rng, tables = random.Random(seed), Tables(tmp_path)
@@ -93,7 +94,6 @@ def test_random_changes_are_restored_before_during_and_after_snapshots(seed, tmp
     assert restored_in_snapshot == {False, True}
 
 
-@pytest.mark.slow
 def test_the_changelog_follows_the_size_of_the_state(tmp_path, small_snapshots):
     tables = Tables(tmp_path)
     [state, _], log, sizes = tables.states, MemoryChangelog(tables.database, tables.changes), []

@@ -23,6 +23,8 @@ from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, FormerRule, QueryRules
 from logctl.services.sql.model.ksql.type_rules import decimal_digits
 
+pytestmark = pytest.mark.slow
+
 ROW = (
     "'o1', 'Ann-Marie 42', 7, 12.50, 2.5, 9007199254740993, true, '2024-07-01 10:30:05.123', ['b', 'a', NULL, 'b'],"
     """ MAP {'x': 1}, {'CITY': 'Oslo', 'ZIP': 150}, NULL, 3, 1719829805123"""

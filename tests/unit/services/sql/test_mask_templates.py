@@ -14,6 +14,8 @@ from logctl.services.sql.model.json_frames import rows_with_frame
 from logctl.wire.record_chunk import BinaryColumn
 from logctl.wire.records import Record
 
+pytestmark = pytest.mark.slow
+
 PATHS = ["$.card", "$..card", "$.a.card", "$.a", "$.*", "$..*", "$.a[0]", "$.a[-1]", "$..[1]", "$.a[*].card", "$.é"]
 NAMES = ["card", "CARD", "a", "A", "b", "É", "", "7", r"c\u0061rd", r"\"card\":", r"a\\", r"a\n", "***"]
 SCALARS = [

@@ -21,6 +21,8 @@ from logctl.services.sql.model.formats.decoding import RowDecoder
 from logctl.services.sql.model.ksql.pull_text import pull_query_text
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
+pytestmark = pytest.mark.slow
+
 COLUMNS = (
     "n INT, big BIGINT, x DOUBLE, d DECIMAL(6, 2), s STRING, b BOOLEAN, t TIMESTAMP, a ARRAY<INT>, m MAP<STRING, INT>,"
     " u STRUCT<i INT, w STRING>"
@@ -98,7 +100,6 @@ def pulled(database, text: str, *, is_lenient: bool = True) -> tuple[duckdb.Duck
     return database.execute(select), list(translation.notices)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_generated_expressions_have_the_same_values_and_types_in_both_forms(database, tmp_path, seed):
     chance, items = random.Random(seed), []

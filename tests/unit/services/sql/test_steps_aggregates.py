@@ -19,6 +19,8 @@ from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, FormerRule, QueryRules
 
+pytestmark = pytest.mark.slow
+
 COLUMNS = (
     "g STRING, n INT, x DOUBLE, y DOUBLE, price DECIMAL(4, 2), s STRING, b BYTES, a ARRAY<INT>, "
     "nested ARRAY<STRUCT<m MAP<STRING, INT>>>"
@@ -149,7 +151,6 @@ def test_distinct_values_leave_the_state_with_their_window(start):
     assert query.pipeline.state_rows() == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_sessions_merge_their_values_and_leave_none_behind(start, seed):
     rng = random.Random(seed)

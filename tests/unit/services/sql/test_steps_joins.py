@@ -10,6 +10,8 @@ from support.generators.sql_oracle import OracleEvent
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, FormerRule, QueryRules
 
+pytestmark = pytest.mark.slow
+
 HOUR_MS = 3_600_000
 DECLARED = [
     *(f"CREATE STREAM {name} (k STRING KEY, v INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')" for name in "abc"),
@@ -279,7 +281,6 @@ def random_rows(seed, topics):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_three_tables_give_the_join_of_their_last_rows(start, seed):
     query = start("CREATE TABLE r AS SELECT z.k, x.v, y.v, z.v FROM x LEFT JOIN y ON x.ref = y.k JOIN z ON z.k = x.k")
@@ -297,7 +298,6 @@ def test_three_tables_give_the_join_of_their_last_rows(start, seed):
 # ---- three inputs, and keys ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_three_streams_give_the_same_rows_in_any_order_of_reading(start):
     select = (
         "SELECT a.v, b.v, c.v FROM a LEFT JOIN b WITHIN 1 SECOND GRACE PERIOD 1 SECOND ON a.k = b.k "

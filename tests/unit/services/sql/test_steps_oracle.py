@@ -13,6 +13,8 @@ from support.generators.sql_oracle import PARTITIONS, START_MS, random_events
 from logctl.services.sql.model.continuous import keyed_state
 from logctl.services.sql.model.ksql.rules import FIRST_VERSION, QueryRules
 
+pytestmark = pytest.mark.slow
+
 
 def start(name, tmp_path, kind=SteppedQuery, **options):
     return kind(plan_of_text(CASES[name].create("result")), tmp_path, partitions=PARTITIONS, **options)
@@ -52,7 +54,6 @@ def test_result_equals_the_batch_result(name, tmp_path):
     assert CASES[name].result(records) == CASES[name].expected(events) != {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_neither_step_size_nor_a_takeover_changes_result_or_counts(name, tmp_path):
     events = events_of(name, seed=2, count=300)
@@ -87,7 +88,6 @@ def test_versions_that_were_written_before_a_record_count_in_steps_of_any_size(t
     assert case.expected(events) not in (dated_join(0).expected(events), dated_join(2 * START_MS).expected(events))
 
 
-@pytest.mark.slow
 def test_former_join_of_streams_keeps_its_result(tmp_path):
     case, events = FORMER_STREAM_JOIN, events_of("full_stream_join", seed=2, count=300)
     plan = plan_of_text(case.create("result"), rules=QueryRules(FIRST_VERSION))
@@ -105,7 +105,6 @@ STATEFUL = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [*STATEFUL, "foreign_key_totals"])
 def test_state_is_found_by_index_despite_collisions_rollbacks_and_restarts(name, tmp_path, monkeypatch):
     monkeypatch.setattr(keyed_state, "SMALL_STATE_ROWS", 0)
@@ -129,7 +128,6 @@ def test_state_is_found_by_index_despite_collisions_rollbacks_and_restarts(name,
     assert CASES[name].result(records) == CASES[name].expected(events)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["table_filter", "emit_final"])
 def test_rebuilt_state_continues_the_result(name, tmp_path):
     events = events_of(name, seed=4, count=300)

@@ -14,6 +14,8 @@ from logctl.services.sql.model.continuous import keyed_state
 from logctl.services.sql.model.definitions import relation_document, relation_from
 from logctl.services.sql.model.formats.encoding import topic_partition
 
+pytestmark = pytest.mark.slow
+
 COUNTS = "CREATE TABLE t AS SELECT item, COUNT(*) AS n FROM orders WINDOW SESSION ({}) GROUP BY item {}"
 VISITS = (
     "CREATE {} visits (item STRING {}, n BIGINT) WITH (KAFKA_TOPIC='v', VALUE_FORMAT='JSON', WINDOW_TYPE='SESSION')"
@@ -90,7 +92,6 @@ def model_sessions(events, gap_ms, grace_ms):
     return {session_key(*key): [len(numbers), max(numbers)] for key, numbers in sessions.items()}, late
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("grace_ms", "steps"), [(0, 1), (0, 12), (7, 3), (40, 12)])
 def test_one_partition_follows_the_model_in_any_steps(grace_ms, steps, tmp_path, monkeypatch):
     monkeypatch.setattr(keyed_state, "SMALL_STATE_ROWS", 0)

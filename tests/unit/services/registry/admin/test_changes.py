@@ -8,6 +8,8 @@ import pytest
 from support.clusters.registry import Reply, avro_record, running_registry
 from support.clusters.subjects import ADDRESS, CUSTOMER, NOT_FOUND, contents, logctl, order_file, proxy
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def orders(registry):

@@ -12,6 +12,8 @@ from support.shared.subjects_export import folder, is_registration, source
 
 from logctl.services.registry.admin.export_folder import folder_names
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["folder", "source"]
 
 FAULT = Reply(500, {"error_code": 50001, "message": "the store failed"})

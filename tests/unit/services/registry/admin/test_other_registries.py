@@ -7,8 +7,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
 from support.clusters.registry import RegistryClient, Reply, avro_record, running_registry
 from support.clusters.subjects import contents, logctl, order_file, proxy
+
+pytestmark = pytest.mark.slow
 
 DASHED = '{"fields":[{"name":"a-b","type":"int"}],"name":"Order","type":"record"}'
 UNPARSABLE = '{"type": "record", "name": "Order", "fields": [{"name": "a", "type": "Unknown"}]}'
