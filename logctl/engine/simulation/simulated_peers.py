@@ -7,6 +7,7 @@ from typing import Any, cast
 
 from logctl.engine.network.peers import PeerEndpoint, Peers, _Line
 from logctl.engine.simulation.network import OutgoingEnd
+from logctl.wire.connection import ClientConversation
 
 Dial = Callable[[int, str], OutgoingEnd]
 """Connects to a node, for a lane."""
@@ -16,6 +17,10 @@ class SimulatedPeers(Peers):
     """The connections of a node, opened with `dial`."""
 
     dial: Dial
+
+    def conversation(self, node_id: int) -> ClientConversation:
+        """Start a conversation without logctl's version, whose length would change the run of a seed."""
+        return ClientConversation(self._client_id, software=("logctl", "simulation"), peer=f"node {node_id}")
 
     def _open(self, node_id: int, lane: str, old: _Line | None) -> _Line | None:
         line = self._lines[node_id, lane] = SimulatedLine(self, node_id, lane, self.dial)
