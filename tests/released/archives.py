@@ -120,10 +120,12 @@ def opened(release: str, folder: Path, name: str, address: str | None, *more: st
 
 def released_program(release: str, folder: Path) -> dict[str, str]:
     """Extracts a release from the history, and returns the variables with which `python -m logctl` is that release."""
-    script = f'git archive {release} logctl | tar x -C "$0"'
+    recorded = Path(__file__).with_name(release) / "commit"
+    commit = recorded.read_text().strip() if recorded.exists() else release
+    script = f'git archive {commit} logctl | tar x -C "$0"'
     subprocess.run(["sh", "-c", script, folder], cwd=Path(__file__).parents[2], capture_output=True, check=False)
     if not (folder / "logctl").exists():
-        pytest.skip(f"this checkout lacks commit {release}")
+        pytest.skip(f"this checkout lacks commit {commit}")
     return {"PYTHONPATH": str(folder)}
 
 

@@ -6,6 +6,9 @@
 
 The folder of each release has a `write_data.py`, which lists the content of the archive. Its nodes listen on the ports
 9590 to 9619, and on those ports plus 10000.
+
+For a checkout with a history, the file `commit` gets the last commit that changed `logctl/`. Tests find the release's
+source by that file, because a clone may have no tags. A folder without the file is named after its commit.
 """
 
 from __future__ import annotations
@@ -30,6 +33,9 @@ def make(release: Path, checkout: Path) -> None:
         with tarfile.open(release / "data.tar.xz", "w:xz", preset=9) as archive:
             for path in sorted(Path(folder).iterdir()):
                 archive.add(path, path.name, filter=_without_owner)
+    if (checkout / ".git").exists():
+        commit = subprocess.check_output(["git", "log", "-1", "--format=%H", "--", "logctl"], cwd=checkout)
+        (release / "commit").write_bytes(commit)
 
 
 def _without_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
