@@ -19,6 +19,8 @@ import json
 import os
 import signal
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -78,6 +80,7 @@ PLANS = {
     "tier-enable": ("tier", "enable", "untiered", "--local-retention", "1h"),
     "txn-terminate": ("txn", "terminate", "stuck"),
 }
+AGES, SENTENCES = ("open_ms", "age_ms"), ("problem", "advice", "rule", "unlisted", "sentence", "undo")
 CONTEXTS = """
 contexts:
   prod:
@@ -91,23 +94,32 @@ contexts:
 
 
 def write(folder: Path) -> None:
+    with source_and_target(folder):
+        pass
+    anonymize(folder)
+
+
+@contextmanager
+def source_and_target(folder: Path, *settings: str) -> Iterator[tuple[Shell, dict[str, str]]]:
+    """Writes all data. The writer of a later release adds to the running source, and to the ids of `journal.json`."""
     source, target = Shell(folder / "home" / "source", SOURCE_PORT), Shell(folder / "home" / "target", TARGET_PORT)
     (folder / "plans").mkdir()
     (folder / "store").mkdir()
     services = ("--with", f"registry:{REGISTRY_PORT},sql,metrics:{EXPORTER_PORT}")
     more = ("--tier", str(folder / "store"), "--metrics-port", str(NODE_METRICS_PORT))
     try:
-        source.up(folder / "source", *services, *more, *_each("-c", *SETTINGS, *FAST_TIERING))
-        target.up(folder / "target", *_each("-c", *SETTINGS))
+        source.up(folder / "source", *services, *more, *each("-c", *SETTINGS, *FAST_TIERING, *settings))
+        target.up(folder / "target", *each("-c", *SETTINGS))
         journal = _tier(source) | _schemas(source, folder) | _queries(source)
         _transactions(source)
         scraped = _mirror(source, target)
         ports = NODE_METRICS_PORT, REGISTRY_METRICS_PORT, SQL_METRICS_PORT, EXPORTER_PORT
-        _save(folder / "series.json", {**{port: sorted(series(port)) for port in ports}, MIRROR_METRICS_PORT: scraped})
-        _save(folder / "journal.json", journal)
-        _save(folder / "registry.json", {path: ask_registry(REGISTRY_PORT, path) for path in _registry_paths()})
+        save(folder / "series.json", {**{port: sorted(series(port)) for port in ports}, MIRROR_METRICS_PORT: scraped})
+        yield source, journal
+        save(folder / "journal.json", journal)
+        save(folder / "registry.json", {path: ask_registry(REGISTRY_PORT, path) for path in _registry_paths()})
         for name, arguments in PLANS.items():
-            _save(folder / "plans" / f"{name}.json", source.json(*arguments, "--dry-run"))
+            save(folder / "plans" / f"{name}.json", source.json(*arguments, "--dry-run"))
         _answers(source, target, folder / "answers")
         _kill_a_service(target)
     finally:
@@ -115,19 +127,18 @@ def write(folder: Path) -> None:
         target.code("service", "stop", "copier")
         target("down", "--data", str(folder / "target"))
     _inventory(folder)
-    _anonymize(folder)
 
 
-def _each(option: str, *settings: str) -> list[str]:
+def each(option: str, *settings: str) -> list[str]:
     return [word for setting in settings for word in (option, setting)]
 
 
-def _save(path: Path, document: Any) -> None:
+def save(path: Path, document: Any) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(json.dumps(document), encoding="utf-8")
 
 
-def _change(shell: Shell, *arguments: str) -> str:
+def change(shell: Shell, *arguments: str) -> str:
     """Makes a change, and returns the id of its plan in the journal."""
     shell(*arguments, "-y")
     return max(shell.json("audit", "list")["plans"], key=lambda plan: plan["at"])["name"]
@@ -144,7 +155,7 @@ def _tier(shell: Shell) -> dict[str, str]:
     shell("tier", "enable", "archive", "--local-size", "1", "-y")
     status = ("tier", "status", "archive", "--partitions")
     wait_until(lambda: shell.json(*status)["tiers"][0]["local_start_offset"] >= 10, "the uploads")
-    return {"tier enable": _change(shell, "tier", "enable", "tiered", "--local-retention", "1h")}
+    return {"tier enable": change(shell, "tier", "enable", "tiered", "--local-retention", "1h")}
 
 
 def _schemas(shell: Shell, folder: Path) -> dict[str, str]:
@@ -154,17 +165,17 @@ def _schemas(shell: Shell, folder: Path) -> dict[str, str]:
         path.write_text(text)
         arguments = ("schema", "register", subject, str(path), *(("--reference", reference) if reference else ()))
         if subject == "mistake":
-            journal["schema register"] = _change(shell, *arguments)
-            _save(folder / "plans" / "schema-register.json", shell.json(*arguments[:2], "new", str(path), "--dry-run"))
+            journal["schema register"] = change(shell, *arguments)
+            save(folder / "plans" / "schema-register.json", shell.json(*arguments[:2], "new", str(path), "--dry-run"))
         else:
             shell(*arguments, "-y")
         path.unlink()
     shell("schema", "delete", "order", "--version", "1", "-y")
     shell("schema", "delete", "purged", "--permanent", "-y")
     shell("schema", "compatibility", "BACKWARD_TRANSITIVE", "--global", "-y")
-    journal["schema delete"] = _change(shell, "schema", "delete", "deleted")
-    journal["schema compatibility"] = _change(shell, "schema", "compatibility", "FULL", "strict")
-    journal["schema mode"] = _change(shell, "schema", "mode", "READONLY", "frozen")
+    journal["schema delete"] = change(shell, "schema", "delete", "deleted")
+    journal["schema compatibility"] = change(shell, "schema", "compatibility", "FULL", "strict")
+    journal["schema mode"] = change(shell, "schema", "mode", "READONLY", "frozen")
     return journal
 
 
@@ -188,7 +199,7 @@ def _queries(shell: Shell) -> dict[str, str]:
         wait_until(lambda: len(shell.json("sql", f"SELECT * FROM {table}")["rows"]) == count, table)  # noqa: B023
     shell("topic", "trim", "sales", "--before-offset", "3", "-y")
     spare = "CREATE STREAM spare (page VARCHAR) WITH (KAFKA_TOPIC='clicks', FORMAT='JSON')"
-    return {"query pause": _change(shell, "query", "pause", "views"), "sql": _change(shell, "sql", spare)}
+    return {"query pause": change(shell, "query", "pause", "views"), "sql": change(shell, "sql", spare)}
 
 
 def _transactions(shell: Shell) -> None:
@@ -247,17 +258,20 @@ def _answers(source: Shell, target: Shell, folder: Path) -> None:
         "translated": ("mirror", "translate", "orders:0=25", "--to", "target"),
         "translated-after-abort": ("mirror", "translate", "orders:0=35", "--to", "target"),
     }
-    for name, shell, commands in (("source", source, of_source), ("target", target, of_target)):
-        for title, arguments in commands.items():
-            document = _without_ages(shell.json(*arguments))
-            _save(folder / name / f"{title}.json", {"arguments": arguments, "document": document})
+    save_answers(source, folder / "source", of_source)
+    save_answers(target, folder / "target", of_target)
 
 
-def _without_ages(document: Any) -> Any:
-    """Returns the document without the fields that count the time until now."""
+def save_answers(shell: Shell, folder: Path, commands: dict[str, tuple[str, ...]]) -> None:
+    for title, arguments in commands.items():
+        save(folder / f"{title}.json", {"arguments": arguments, "document": _lasting(shell.json(*arguments))})
+
+
+def _lasting(document: Any) -> Any:
+    """Returns the document without the fields that count the time until now, or whose wording may improve."""
     if isinstance(document, dict):
-        return {name: _without_ages(value) for name, value in document.items() if name != "open_ms"}
-    return [_without_ages(value) for value in document] if isinstance(document, list) else document
+        return {name: _lasting(value) for name, value in document.items() if name not in AGES + SENTENCES}
+    return [_lasting(value) for value in document] if isinstance(document, list) else document
 
 
 def _kill_a_service(shell: Shell) -> None:
@@ -273,10 +287,10 @@ def _inventory(folder: Path) -> None:
     (config / "logctl" / "contexts.yaml").write_text(CONTEXTS)
     with patch.dict(os.environ, XDG_CONFIG_HOME=str(config)):
         _, hosts = inventory("prod")
-    _save(folder / "inventory.json", {name: host._asdict() for name, host in hosts.items()})
+    save(folder / "inventory.json", {name: host._asdict() for name, host in hosts.items()})
 
 
-def _anonymize(folder: Path) -> None:
+def anonymize(folder: Path) -> None:
     """Removes the logs of processes, and replaces this machine's folder, user and host name in the text files."""
     operator = f"{getpass.getuser()}@{os.uname().nodename}".encode()
     for log in (*folder.glob("*/node-*.log"), *folder.glob("home/**/service.log")):

@@ -1,0 +1,5 @@
+"""Failed assertions show their values also in the tests that several releases share."""
+
+import pytest
+
+pytest.register_assert_rewrite("released.since_f93c5efa")
