@@ -33,6 +33,8 @@ from logctl.wire.messages.metadata import (
     MetadataRequestTopic,
 )
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["authority", "broker_identity"]
 
 

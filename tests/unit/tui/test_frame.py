@@ -15,6 +15,8 @@ from logctl.tui.themes import chosen_theme
 from logctl.tui.view import named
 from logctl.tui.widgets.columns import shortened
 
+pytestmark = pytest.mark.slow
+
 SMALL = (80, 24)
 
 
@@ -124,7 +126,6 @@ def test_a_change_with_a_name_wins_over_a_completion_that_only_contains_its_word
     assert parsed(text, completion.text, ACTIONS).changes == ("topic", "delete")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("panel", range(5))
 def test_every_panel_of_the_overview_has_details(panel):
     with replayed("overview", size=(140, 40)) as dash:

@@ -11,6 +11,8 @@ from logctl.wire import record_summary
 from logctl.wire.record_summary import RecordSummary, summarize_records
 from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch, read_header, read_varint
 
+pytestmark = pytest.mark.slow
+
 
 def random_records(random: Random, count: int, sizes: tuple[int, ...]) -> list[NewRecord]:
     def field() -> bytes | None:
@@ -91,7 +93,6 @@ def change_at_random(batch: bytearray, random: Random) -> None:
         batch[8:12] = (len(batch) - 12).to_bytes(4)
 
 
-@pytest.mark.slow
 def test_records_of_one_size_are_summarized_and_refused_as_by_a_plain_walk() -> None:
     refused = 0
     for seed in range(1500):

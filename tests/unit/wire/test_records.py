@@ -26,6 +26,8 @@ from logctl.wire.records import (
     stamp,
 )
 
+pytestmark = pytest.mark.slow
+
 INT64 = st.integers(0, (1 << 62))
 NAMES = st.text(max_size=8)
 BLOB = st.none() | st.binary(max_size=60)

@@ -16,6 +16,8 @@ from logctl.local import start_options
 from logctl.local.secured_folder import secured_settings
 from logctl.local.start_options import StartOptions
 
+pytestmark = pytest.mark.slow
+
 PROD = ("--cluster", "prod", "--node", "kafka1:9404,http://[::1]:9404/metrics", "--exporter", "tools:9308")
 
 

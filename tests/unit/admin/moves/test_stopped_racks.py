@@ -15,6 +15,8 @@ from logctl.admin.moves.reassign import Reassign
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
 
+pytestmark = pytest.mark.slow
+
 [WHERE] = parse_addresses("far:9092")
 RUNNING = {1: "a", 2: "b", 3: "c", 8: "a"}
 REPORTED_OR_NOT = pytest.mark.parametrize("fenced_racks", [{7: "a"}, {}], ids=["reported", "not reported"])

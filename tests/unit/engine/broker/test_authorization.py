@@ -46,6 +46,8 @@ from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, T
 from logctl.wire.messages.streams_group_describe import StreamsGroupDescribeRequest
 from logctl.wire.messages.streams_group_heartbeat import Topology
 
+pytestmark = pytest.mark.slow
+
 NEVER_REFUSED: Final = {16, 18, 60, 66, 20000, 20003}
 """ListGroups, ListTransactions, DescribeCompaction and DescribeTieredStorage leave out what may not be seen;
 ApiVersions and DescribeCluster need nothing."""

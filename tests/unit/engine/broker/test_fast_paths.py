@@ -27,6 +27,8 @@ from logctl.wire.messages.offset_commit import (
 from logctl.wire.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 
+pytestmark = pytest.mark.slow
+
 PEER = Peer(1, "127.0.0.1", 5000)
 CLIENT_IDS = st.sampled_from([None, "", "app"])
 TAGS = st.sampled_from(

@@ -23,6 +23,8 @@ from logctl.wire.messages.describe_compaction import DescribeCompactionRequest
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch
 
+pytestmark = pytest.mark.slow
+
 BACKOFF_MS = 15_000
 
 

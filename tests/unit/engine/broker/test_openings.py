@@ -17,6 +17,8 @@ from logctl.wire import errors
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from logctl.wire.messages.describe_log_dirs import DescribableLogDirTopic, DescribeLogDirsRequest
 
+pytestmark = pytest.mark.slow
+
 
 class WeakDisk(RealDisk):
     """Fails to open whatever has one of these words in its path."""

@@ -25,6 +25,8 @@ from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 from logctl.wire.messages.repair_remote_segment import RepairRemoteSegmentRequest
 from logctl.wire.records import NewRecord, build_batch
 
+pytestmark = pytest.mark.slow
+
 HOUR_MS = 3_600_000
 HARMS = {
     "lost": lambda content: None,

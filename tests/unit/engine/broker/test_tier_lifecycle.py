@@ -22,6 +22,8 @@ from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
 from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 from logctl.wire.records import NewRecord, build_batch
 
+pytestmark = pytest.mark.slow
+
 HOUR_MS = 3_600_000
 
 

@@ -23,6 +23,8 @@ from logctl.wire.compression import NAMES
 from logctl.wire.errors import WireError
 from logctl.wire.records import NewRecord, Record, build_batch
 
+pytestmark = pytest.mark.slow
+
 CONFIG = LogConfig(segment_bytes=3000, index_interval_bytes=300, cleanup_policy=frozenset({"compact"}))
 DAY = CONFIG.delete_retention_ms
 
@@ -64,7 +66,6 @@ class Producers:
         end_transaction(log, producer_id, commit=self.random.random() < 0.6, timestamp=NOW)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_the_table_is_the_same_at_every_offset_behind_what_was_cleaned(
     tmp_path: Path, seed: int, monkeypatch: pytest.MonkeyPatch
@@ -323,7 +324,6 @@ def crashed(changes: int, *, power: bool) -> tuple[SimulatedDisk, list[Record]] 
     return None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("power", [False, True])
 def test_a_crash_at_any_point_leaves_the_old_segments_or_the_new_ones(power: bool) -> None:
     changes = 0

@@ -37,6 +37,8 @@ from logctl.wire.stored.snapshot_header_record import SnapshotHeaderRecord
 from logctl.wire.stored.topic_record import TopicRecord
 from logctl.wire.stored.voters_record import Voter, VotersRecord
 
+pytestmark = pytest.mark.slow
+
 SMALL = Options(snapshot_interval_bytes=2_000)
 
 

@@ -19,6 +19,8 @@ from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsReque
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from logctl.wire.stored.framing import UnknownRecord
 
+pytestmark = pytest.mark.slow
+
 
 def test_decisions_of_the_leader_reach_every_node() -> None:
     room = InMemoryQuorum()
@@ -156,7 +158,6 @@ def test_records_of_a_newer_version_are_not_followed() -> None:
     assert room.leader is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(25))
 def test_acknowledged_records_survive_crashes_and_partitions(seed: int) -> None:
     room = InMemoryQuorum(seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000))

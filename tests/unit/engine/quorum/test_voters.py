@@ -14,6 +14,8 @@ from logctl.engine.quorum.messages import Vote
 from logctl.engine.quorum.voters import VoterHistory, VoterNode, VoterSet
 from logctl.wire import errors
 
+pytestmark = pytest.mark.slow
+
 
 def named(size: int = 1, **options: int) -> InMemoryQuorum:
     """A cluster whose log names the voters, with a leader."""
@@ -269,7 +271,6 @@ def test_voters_with_different_voter_sets_report_that_and_grant_no_votes() -> No
     assert any("disagree about the voters" in line for line in room.diary)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_through_crashes_cuts_and_changes_nothing_acknowledged_is_lost(seed: int) -> None:
     room = InMemoryQuorum(3, seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000), named=True)

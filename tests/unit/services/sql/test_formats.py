@@ -18,6 +18,8 @@ from logctl.services.sql.model.formats.decoding import RowDecoder, UnreadableRec
 from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
 from logctl.services.sql.model.formats.json_rewriting import DocumentRewriter
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def database(tmp_path_factory):

@@ -13,6 +13,8 @@ from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.continuous.plan import TimeWindow
 from logctl.services.sql.model.database import open_database
 
+pytestmark = pytest.mark.slow
+
 COUNTS = (
     "SELECT item, WINDOWSTART AS starts, COUNT(*) AS n FROM orders "
     "WINDOW TUMBLING (SIZE 10 SECONDS, GRACE PERIOD 2 SECONDS) GROUP BY item EMIT "

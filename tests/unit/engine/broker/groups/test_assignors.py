@@ -11,6 +11,8 @@ from logctl.engine.broker.groups.assignors.range import assign_ranges
 from logctl.engine.broker.groups.assignors.uniform import assign_uniformly
 from logctl.engine.broker.groups.target_assignment import ASSIGNORS
 
+pytestmark = pytest.mark.slow
+
 TOPICS = [bytes([number]) * 16 for number in range(1, 5)]
 members = st.sampled_from([f"m{number}" for number in range(7)])
 sizes = st.dictionaries(st.sampled_from(TOPICS), st.integers(1, 9), min_size=1)

@@ -13,6 +13,8 @@ from logctl.engine.broker.groups.streams.reconcile import next_step
 from logctl.engine.broker.groups.streams.sticky import TaskCandidate, assign_tasks
 from logctl.engine.broker.groups.streams.tasks import ACTIVE, NO_TASKS, STANDBY, WARMUP, TasksByRole
 
+pytestmark = pytest.mark.slow
+
 
 def assign(processes: dict[str, str], before: dict[str, TasksByRole], counts: dict[str, int], standby_count: int):
     members = {name: TaskCandidate(process, before.get(name, NO_TASKS), {}) for name, process in processes.items()}

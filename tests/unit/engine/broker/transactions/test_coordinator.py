@@ -18,6 +18,8 @@ from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeature
 from logctl.wire.records import iter_batches, iter_records
 from logctl.wire.stored.framing import TRANSACTIONS
 
+pytestmark = pytest.mark.slow
+
 both_protocols = pytest.mark.parametrize("version_2", [False, True], ids=["older protocol", "version 2"])
 
 

@@ -8,6 +8,8 @@ import pytest
 from support.clusters.registry import Reply, avro_record
 from support.clusters.subjects import ADDRESS, CUSTOMER, NOT_FOUND, logctl, order_file, proxy
 
+pytestmark = pytest.mark.slow
+
 PROTO = 'syntax = "proto3";\n// A comment.\nmessage Order {{\n    {0} id=1;\n}}\n'
 
 
