@@ -141,8 +141,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             raise pytest.UsageError(f"{path} has a test that no stage would run: write the test's mark in that file")
     config.hook.pytest_deselected(items=[item for item in items if _stage(item) not in stages])
     items[:] = [item for item in items if _stage(item) in stages]
-    # All workers must have the same order, at whichever folder they started.
-    items.sort(key=lambda item: (_file(item) not in LONGEST_FILES, _file(item).split("/")[:3]))
+    items.sort(key=_order)
+
+
+def _order(item: pytest.Item) -> tuple[bool, list[str]]:
+    """Return a sort key that gives all workers the same order, at whichever folder they started.
+
+    Unit tests are sorted by file name, which mixes the folders. Tests that wait for a timeout are mostly in `admin`,
+    `cli` and `client`, and the cores would be idle while all workers run those folders."""
+    file = _file(item)
+    place = ["tests", "unit", item.path.name, file] if file.startswith("tests/unit/") else file.split("/")[:3]
+    return file not in LONGEST_FILES, place
 
 
 def _stage(item: pytest.Item) -> str:
