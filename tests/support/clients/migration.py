@@ -146,15 +146,18 @@ class MigratedApplication:
         return bool(self._jvm.threads(str(self._starts)))
 
     def wait_for_purge(self, cluster: ClientSettings) -> None:
-        """Wait until records that are written from now on have been purged from the repartition topic."""
+        """Wait until records that are written from now on have been purged from each partition of the repartition
+        topic."""
         topic = f"{self.NAME}-totals-repartition"
         wait_until(self.check, "the application's tasks", PATIENCE_S)
         with closing(_consumer(cluster, "unused")) as consumer:
-            end = watermarks(consumer, topic, 0)[1]
+            partitions = consumer.list_topics(topic, PATIENCE_S).topics[topic].partitions
+            ends = {number: watermarks(consumer, topic, number)[1] for number in partitions}
+            assert ends, f"{topic} has no partitions"
 
             def is_purged() -> bool:
                 self.check()
-                return watermarks(consumer, topic, 0)[0] > end
+                return all(watermarks(consumer, topic, number)[0] > end for number, end in ends.items())
 
             wait_until(is_purged, f"a purge of {topic}", PATIENCE_S)
 

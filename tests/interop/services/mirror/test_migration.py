@@ -206,6 +206,8 @@ def migrate(
                     groups.close.read(source.clients)
                 time.sleep(chance.random() * 0.6)  # the random point, within a transaction of the mirror or between two
                 fault()
+            # Apache Kafka saves log start offsets once a minute, so a killed broker serves purged records again.
+            application.wait_for_purge(source.clients)
         application.stop_with_work_left()
         groups.behind.read(source.clients, chance.randint(1, 15))
         groups.current.read(source.clients)
