@@ -192,8 +192,9 @@ def partition_counts(view: ClusterView) -> PartitionCounts:
 
 
 def was_cut_short(view: ClusterView, earlier: ClusterView, deadline: Deadline) -> bool:
-    """Whether requests that succeeded earlier failed so close to the deadline that they had less time than usual."""
-    failed = view.unseen.keys() - earlier.unseen.keys() or view.silent.keys() - earlier.silent.keys()
+    """Whether requests failed in a new way, so close to the deadline that they had less time than usual."""
+    now, before = ({(part, unanswered(error)) for part, error in seen.unseen.items()} for seen in (view, earlier))
+    failed = now - before or view.silent.keys() - earlier.silent.keys()
     return bool(failed) and deadline.left_s < _PATIENCE_S
 
 

@@ -114,9 +114,10 @@ def test_brokers_that_differ_are_shown(scripted: ScriptedCluster) -> None:
     assert deletes["sentence"] == "the cluster offers the DeleteTopics API to delete topics, but not on broker 1"
 
 
-def test_waiting_reports_the_last_checks_that_had_time_to_finish(scripted: ScriptedCluster) -> None:
+@pytest.mark.parametrize("first_answer", [errors.NONE, errors.UNKNOWN_SERVER_ERROR])
+def test_waiting_reports_the_last_checks_that_had_time_to_finish(scripted: ScriptedCluster, first_answer) -> None:
     scripted.topics["orders"] = [1, -1]
-    answers = iter([quorum(errors.NONE)(None, 0)])
+    answers = iter([quorum(first_answer)(None, 0)])
     scripted.answer("DescribeQuorum", lambda request, version: next(answers, SILENCE))
     done = logctl(scripted, "cluster", "health", "--wait", "--timeout", "2s")
     assert done.code == 6
