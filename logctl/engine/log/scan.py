@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Final, Protocol
@@ -19,6 +20,10 @@ _SKIPPING_CHUNK_BYTES: Final = 64 << 10
 _BETWEEN_RESTS: Final = 128
 """Batches: about 0.2 ms, for which the thread that serves requests may have to wait for the interpreter."""
 _ALL: Final = 1 << 62
+_MAGIC_AT: Final = 16
+_MAGIC_IN_HEADER: Final = re.compile(rb"\x02(?=.{4}\x00.{39})", re.DOTALL)
+"""The magic byte, before the checksum, the unused byte of the attributes and the rest of a header."""
+_CHECKED_HEADERS: Final = 100
 
 
 def segment_offsets(base: int, following: int | None = None) -> range:
@@ -157,12 +162,27 @@ class Scanner:
 
 def sound_batch_follows(file: File, position: int, end: int) -> bool:
     """Whether a sound batch follows the end of a scan at `position`: right there, with offsets that do not fit, or
-    behind a broken batch of full length.
+    anywhere behind. The broken batch's length is not used, because no checksum covers that field.
 
     A write that was torn leaves nothing sound behind the tear; this is damage to what was written, or writes that
-    reached the disk out of order.
+    reached the disk out of order. Bytes with too many headers to check count as damage too.
     """
-    return any(Scanner(file, position, end, next_offset=-1 << 63)) or next_sound_batch(file, position, end) is not None
+    return any(Scanner(file, position, end, next_offset=-1 << 63)) or any(
+        number == _CHECKED_HEADERS or any(Scanner(file, start, following, next_offset=0))
+        for number, (start, following) in enumerate(_possible_batches(file, position + 1, end))
+    )
+
+
+def _possible_batches(file: File, position: int, end: int) -> Iterator[tuple[int, int]]:
+    """Yield the start and end of each range of the file that begins like a batch and ends at or before `end`."""
+    for start in range(position, end, CHUNK_BYTES):
+        chunk = file.pread(min(CHUNK_BYTES + HEADER_BYTES - 1, end - start), start)
+        for match in _MAGIC_IN_HEADER.finditer(chunk, _MAGIC_AT):
+            at = match.start() - _MAGIC_AT
+            header: Header = HEADER.unpack_from(chunk, at)
+            size = header[1] + LENGTH_PREFIX_BYTES
+            if HEADER_BYTES <= size <= end - start - at and 0 <= header[12] <= header[6] + 1:
+                yield start + at, start + at + size
 
 
 def next_sound_batch(file: File, position: int, end: int) -> tuple[int, int] | None:

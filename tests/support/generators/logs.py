@@ -127,3 +127,22 @@ def compact(disk: Disk, path: str | Path, keeps: Callable[[BatchHeader], bool]) 
         segment = Segment(files, str(path), base, NOW, interval_bytes=0, size=disk.file_size(name))
         segment.exists = True
         segment.rebuild_index()
+
+
+HEADER_DAMAGE = {
+    "too long": (8, b"\x10"),
+    "negative length": (8, b"\xff"),
+    "too short": (8, (50).to_bytes(4)),
+    "zeroed": (0, bytes(61)),
+    "overwritten": (0, b"\x02" * 61),
+}
+"""Damage after which a batch's length does not lead to the next batch: a position in the header, and the new bytes."""
+
+
+def damage_header(segment: Path, position: int, damage: str) -> bytes:
+    """Overwrite part of the header of the batch at `position`, and return the segment's new content."""
+    start, replacement = HEADER_DAMAGE[damage]
+    with segment.open("r+b") as file:
+        file.seek(position + start)
+        file.write(replacement)
+    return segment.read_bytes()

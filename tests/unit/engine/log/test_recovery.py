@@ -7,9 +7,22 @@ import os
 from pathlib import Path
 
 import pytest
-from support.generators.logs import NOW, append, batch, end_transaction, headers, numbered, offsets, real_log, stored
+from support.generators.logs import (
+    HEADER_DAMAGE,
+    NOW,
+    append,
+    batch,
+    damage_header,
+    end_transaction,
+    headers,
+    numbered,
+    offsets,
+    real_log,
+    stored,
+)
 
 from logctl.engine.log.log import Log, LogConfig
+from logctl.engine.log.scan import CHUNK_BYTES
 from logctl.wire.records import CRC_START, read_header
 
 SMALL = LogConfig(segment_bytes=2000, index_interval_bytes=300)
@@ -157,6 +170,24 @@ class TestTornWrites:
             last_file(log).write_bytes(content)
             real_log(folder, config=SMALL, clean=clean, recovery_point=log.end_offset).close(clean=True)
             assert b"".join(path.read_bytes() for path in sorted(Path(log.path).glob("*.log*"))) == content, byte
+
+    @pytest.mark.parametrize("damage", HEADER_DAMAGE)
+    def test_batches_behind_a_damaged_header_are_kept(self, tmp_path: Path, damage: str) -> None:
+        log = real_log(tmp_path, config=SMALL)
+        append(log, *(numbered(1, number * 2, 2, size=50) for number in range(4)))
+        position = headers(log)[0].length
+        content = damage_header(last_file(log), position, damage)
+        assert after_a_crash(tmp_path).end_offset == 2
+        assert Path(f"{last_file(log)}.{position}.damaged").read_bytes() == content[position:]
+
+    @pytest.mark.parametrize("gap_bytes", [CHUNK_BYTES - 61, CHUNK_BYTES - 9, CHUNK_BYTES, 3 * CHUNK_BYTES + 1])
+    def test_a_batch_far_behind_the_damage_is_kept(self, tmp_path: Path, gap_bytes: int) -> None:
+        log = real_log(tmp_path, config=SMALL)
+        append(log, batch(1))
+        content = bytes(gap_bytes) + last_file(log).read_bytes()
+        last_file(log).write_bytes(content)
+        assert after_a_crash(tmp_path).end_offset == 0
+        assert Path(f"{last_file(log)}.0.damaged").read_bytes() == content
 
     def test_a_segment_behind_a_gap_is_set_aside(self, tmp_path: Path) -> None:
         log = busy(tmp_path)

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from support.fakes.controller import numbered_id
 from support.fakes.metadata import OneNode, running
+from support.generators.logs import HEADER_DAMAGE, damage_header
 
 from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.batches import ControlRecord, decode_batches, encode_batch, encode_control_batch
@@ -330,6 +331,20 @@ def test_damage_before_intact_records_refuses_the_start_and_changes_nothing(tmp_
     with pytest.raises(OperationFailed, match="is damaged at position") as refusal:
         node.open()
     assert "Nothing was changed" in refusal.value.hint
+    assert node.files() == before
+
+
+@pytest.mark.parametrize("damage", HEADER_DAMAGE)
+def test_a_damaged_header_before_intact_records_refuses_the_start(tmp_path: Path, damage: str) -> None:
+    node = running(tmp_path)
+    position = segment(node).stat().st_size
+    node.create("orders")
+    node.create("events")
+    node.crash()
+    damage_header(segment(node), position, damage)
+    before = node.files()
+    with pytest.raises(OperationFailed, match=f"is damaged at position {position} "):
+        node.open()
     assert node.files() == before
 
 
