@@ -20,6 +20,7 @@ from logctl.engine.storage.meta_properties import format_directories, read_ident
 from logctl.wire.messages.create_topics import CreateTopicsRequest
 
 NOW_MS = 1_700_000_000_000
+SMALL = Options(snapshot_interval_bytes=2_000)
 
 
 class OneNode:
@@ -111,3 +112,11 @@ def running(directory: Path, options: Options | None = None) -> OneNode:
     node.open()
     node.register()
     return node
+
+
+def segment(node: OneNode, base: int = 0) -> Path:
+    return node.log_directory / f"{base:020}.log"
+
+
+def snapshots(node: OneNode) -> list[str]:
+    return sorted(file.name for file in node.log_directory.glob("*.checkpoint"))
