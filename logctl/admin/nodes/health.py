@@ -195,7 +195,8 @@ def was_cut_short(view: ClusterView, earlier: ClusterView, deadline: Deadline) -
     """Whether requests failed in a new way, so close to the deadline that they had less time than usual."""
     now, before = ({(part, unanswered(error)) for part, error in seen.unseen.items()} for seen in (view, earlier))
     failed = now - before or view.silent.keys() - earlier.silent.keys()
-    return bool(failed) and deadline.left_s < _PATIENCE_S
+    available_s = time.monotonic() - view.taken_s + deadline.left_s
+    return bool(failed) and deadline.left_s < _PATIENCE_S and available_s < 2 * _PATIENCE_S
 
 
 def look(

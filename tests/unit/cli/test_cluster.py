@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,6 +11,9 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.fixtures.cli import CommandResult, run_in_process
 
+from logctl.admin.nodes.health import ClusterView, was_cut_short
+from logctl.client.deadline import Deadline
+from logctl.common.errors import Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.describe_quorum import (
     DescribeQuorumResponse,
@@ -112,6 +116,13 @@ def test_brokers_that_differ_are_shown(scripted: ScriptedCluster) -> None:
     [deletes] = [one for one in found if one["name"] == "DeleteTopics"]
     assert (deletes["offered"], deletes["lacked_by"]) == ("partly", [1])
     assert deletes["sentence"] == "the cluster offers the DeleteTopics API to delete topics, but not on broker 1"
+
+
+@pytest.mark.parametrize(("began_s_ago", "is_cut_short"), [(0, True), (3600, False)])
+def test_a_round_that_began_long_before_the_deadline_counts(began_s_ago, is_cut_short) -> None:
+    deadline, earlier = Deadline(0), ClusterView("cluster", 1, {}, {})
+    view = earlier._replace(unseen={"quorum": Unreachable("no answer")}, taken_s=time.monotonic() - began_s_ago)
+    assert was_cut_short(view, earlier, deadline) == is_cut_short
 
 
 @pytest.mark.parametrize("first_answer", [errors.NONE, errors.UNKNOWN_SERVER_ERROR])
