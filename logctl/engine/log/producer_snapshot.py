@@ -81,6 +81,11 @@ def decode(data: bytes) -> ProducerStates:
     return states
 
 
+def snapshot_offsets(names: list[str]) -> list[int]:
+    """Return the offsets of the producer snapshots among these file names."""
+    return [int(name[:-9]) for name in names if name.endswith(".snapshot") and name[:-9].isdigit()]
+
+
 class Snapshots:
     """The snapshot files of one log. `offsets` in rising order."""
 

@@ -40,7 +40,7 @@ from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.first_copy import FirstCopy
 from logctl.engine.log.gaps import Gaps, segment_bases
 from logctl.engine.log.interrupted_compaction import finish_cleaning
-from logctl.engine.log.producer_snapshot import Snapshots
+from logctl.engine.log.producer_snapshot import Snapshots, snapshot_offsets
 from logctl.engine.log.producers import NO_OFFSET, ProducerStates
 from logctl.engine.log.replay import replay
 from logctl.engine.log.restored_segments import MARK as TAKEN_BACK
@@ -202,7 +202,7 @@ class Recovery:
         return segment
 
     def _snapshots(self, names: list[str], end_offset: int) -> Snapshots:
-        offsets = [int(name[:-9]) for name in names if name.endswith(".snapshot") and name[:-9].isdigit()]
+        offsets = snapshot_offsets(names)
         snapshots = Snapshots(self._disk, self._path, offsets, self._notes)
         if max(offsets, default=0) > end_offset:
             snapshots.remove_behind(end_offset)

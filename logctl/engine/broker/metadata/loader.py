@@ -38,10 +38,11 @@ from logctl.engine.broker.metadata.voter_records import control_objection, note_
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.replay import Draft, InconsistentRecord
 from logctl.engine.controller.versions import feature_objection
-from logctl.engine.log.checkpoints import set_aside
+from logctl.engine.log.checkpoints import CLEAN_SHUTDOWN, set_aside
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.disk import Disk
 from logctl.engine.log.log import Log
+from logctl.engine.log.producer_snapshot import snapshot_offsets
 from logctl.engine.log.scan import Scanner, sound_batch_follows
 from logctl.engine.log.segment import OpenFiles
 from logctl.engine.quorum.election_state import FILE_NAME as STATE_FILE
@@ -55,7 +56,10 @@ DIRECTORY: Final = f"{TOPIC}-0"
 LARGEST_BATCH_BYTES: Final = 8 << 20
 """What Apache's readers of the metadata log accept."""
 _READ_BYTES: Final = 1 << 20
-_HINT: Final = "Nothing was changed. Restore the node's metadata log directory from a backup"
+_HINT: Final = (
+    "Nothing was changed. Restore the node's metadata log directory from a backup. If other nodes have the metadata "
+    "and the partitions, move this node's directories away instead, and start the node as after a lost disk"
+)
 _TOO_NEW: Final = "Nothing was changed. Use a version of logctl that can read this node's metadata log"
 
 
@@ -94,7 +98,9 @@ def load(
     replay = _Replay(disk, path, snapshot.end_offset if snapshot else 0, image, voters)
     if exists:
         replay.run()
-    log = _open_log(disk, path, segment_bytes, now_ms, clean and not replay.torn, replay.start, files)
+        if clean:
+            _check_end(disk, log_dir, replay)
+    log = _open_log(disk, path, segment_bytes, now_ms, clean, replay.start, files)
     notes += log.notes
     log.notes.clear()
     if log.end_offset < replay.start:
@@ -110,6 +116,20 @@ def load(
             _HINT,
         )
     return Stored(replay.image, image, log, snapshot, replay.bytes, notes, voters)
+
+
+def _check_end(disk: Disk, log_dir: str, replay: _Replay) -> None:
+    """Raise OperationFailed if the log has lost its end since an orderly stop, which names a producer snapshot after
+    the log's end offset."""
+    path = f"{log_dir}/{DIRECTORY}"
+    end_offset = max(snapshot_offsets(disk.listdir(path)), default=0)
+    if replay.damage or replay.end < end_offset:
+        problem = replay.damage or f"the metadata log {path} ends at offset {replay.end} instead of {end_offset}"
+        raise OperationFailed(
+            f"{problem}, although the node's last stop was orderly",
+            f"{_HINT}. To start without the lost changes to topics, settings, users and ACLs, remove "
+            f"{log_dir}/{CLEAN_SHUTDOWN}",
+        )
 
 
 def peek_image(disk: Disk, log_dir: str) -> Image:
@@ -278,7 +298,7 @@ class _Replay:
         self.voters = voters
         self.start = self.end = start
         self.bytes = 0
-        self.torn = False
+        self.damage = ""
         self._disk = disk
         self._path = path
 
@@ -313,14 +333,12 @@ class _Replay:
                 replay_checked(draft, record, path)
         self.bytes += sum(length for _, length in pending)
         self.end = max(self.end, scanner.next_offset)
-        if scanner.damage and sound_batch_follows(file, scanner.position, size):
-            raise OperationFailed(
-                f"{path} is damaged at position {scanner.position} (offset {scanner.next_offset}): {scanner.damage}, "
-                "and valid records follow",
-                _HINT,
-            )
-        self.torn = bool(scanner.damage)
-        return not self.torn
+        if scanner.damage:
+            place = f"position {scanner.position} (offset {scanner.next_offset})"
+            self.damage = f"{path} is damaged at {place}: {scanner.damage}"
+            if sound_batch_follows(file, scanner.position, size):
+                raise OperationFailed(f"{self.damage}, and valid records follow", _HINT)
+        return not self.damage
 
     def _read(self, path: str, batches: list[tuple[int, int]]) -> Iterator[MetadataBatch]:
         """Decode the batches at these places, which lie one behind the other, some megabytes at a time."""

@@ -137,14 +137,33 @@ def test_an_election_state_older_than_the_log_does_not_repeat_an_epoch(tmp_path:
     assert node.open().epoch == 4
 
 
-def test_a_torn_end_is_truncated_despite_a_clean_shutdown_mark(tmp_path: Path) -> None:
+def test_a_damaged_end_after_an_orderly_stop_refuses_the_start_until_the_mark_is_removed(tmp_path: Path) -> None:
     node = running(tmp_path)
     before = node.metadata.image
     node.create("torn")
     node.stop()
     data = segment(node).read_bytes()
     segment(node).write_bytes(data[:-7])
-    assert node.open(clean=True).image == before
+    files = node.files()
+    with pytest.raises(OperationFailed, match="although the node's last stop was orderly") as refusal:
+        node.open(clean=True)
+    assert refusal.value.hint.endswith(f"remove {tmp_path}/.kafka_cleanshutdown")
+    assert node.files() == files
+    assert node.open(clean=False).image == before
+
+
+@pytest.mark.parametrize("loss", ["last batch", "content", "file"])
+def test_a_log_that_is_shorter_than_at_the_orderly_stop_refuses_the_start(tmp_path: Path, loss: str) -> None:
+    node = running(tmp_path)
+    for number in range(40):
+        earlier = segment(node).read_bytes()
+        node.create(f"topic-{number}")
+    node.stop()
+    segment(node).write_bytes(earlier if loss == "last batch" else b"")
+    if loss == "file":
+        segment(node).unlink()
+    with pytest.raises(OperationFailed, match=r"ends at offset \d+ instead of \d+, although"):
+        node.open(clean=True)
 
 
 def test_a_missing_bootstrap_of_a_new_cluster_refuses_the_start(tmp_path: Path) -> None:
