@@ -23,7 +23,7 @@ VARY: Final = {*OF_THE_START, "journal", "documentation"}
 """Fields that are another when nodes have started, in another folder, or as wording improves."""
 WITH_PATHS: Final = (
     "*/options.json",
-    "*/tls/admin.properties",
+    "*/tls/*.properties",
     "home/*/config/logctl/contexts.yaml",
     "home/*/state/logctl/services/*/*.json",
 )
@@ -106,13 +106,19 @@ def unpack(release: str, folder: Path) -> None:
 
 @contextmanager
 def opened(release: str, folder: Path, name: str, address: str | None, *more: str) -> Iterator[Opened]:
-    """One run of the tests at a time has the ports."""
+    with unstarted(release, folder, name, address) as cluster:
+        cluster.start(*more)
+        yield cluster
+
+
+@contextmanager
+def unstarted(release: str, folder: Path, name: str, address: str | None) -> Iterator[Opened]:
+    """Stops the nodes that the caller has started. One run of the tests at a time has the ports."""
     with open(Path(tempfile.gettempdir(), f"logctl-released-{os.getuid()}-{name}"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         unpack(release, folder)
         cluster = Opened(folder, name, address)
         try:
-            cluster.start(*more)
             yield cluster
         finally:
             cluster.stop()
