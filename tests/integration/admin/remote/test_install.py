@@ -8,6 +8,7 @@ import random
 import sys
 import zipfile
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -78,7 +79,8 @@ def machine(server: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     yield Machine(server, tmp_path)
     pid = tmp_path / "systemd" / "pid"
     if pid.exists():
-        os.kill(int(pid.read_text()), 15)
+        with suppress(ProcessLookupError):  # a node that failed to start leaves its pid file
+            os.kill(int(pid.read_text()), 15)
 
 
 def test_a_node_is_installed_found_installed_and_taken_back(machine: Machine) -> None:
