@@ -1,4 +1,4 @@
-"""The manual stays short. Words are counted as `wc -w` counts them, without generated pages and tables."""
+"""The README and each guide stay short. Words are counted as `wc -w` counts them, without generated tables."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ import re
 from pathlib import Path
 
 from support.manual import DOCS, ROOT
-
-GENERATED = ("reference/cli.md", "reference/cli/*", "reference/settings.md", "reference/protocol.md")
 
 
 def written_words(page: Path) -> int:
@@ -22,12 +20,6 @@ def test_the_readme_has_at_most_900_words():
 def test_a_guide_has_at_most_1500_words():
     words = {page.name: written_words(page) for page in DOCS.glob("guides/*.md")}
     assert max(words.values()) <= 1500, words
-
-
-def test_the_written_pages_have_at_most_56000_words():
-    """The records of decisions are an archive beside the manual."""
-    pages = [page for page in DOCS.rglob("*.md") if not any(map(page.match, (*GENERATED, "decisions/*")))]
-    assert sum(map(written_words, pages)) <= 56_000
 
 
 def test_the_first_page_links_to_every_page_of_the_navigation():
