@@ -32,6 +32,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple, Protocol, assert_never
 
 from logctl.engine.quorum.election_state import ElectionState
+from logctl.engine.quorum.first_election import SKIPPED_EPOCHS, FirstElection
 from logctl.engine.quorum.majority import ElectionOutcome, committed_offset, majority, outcome
 from logctl.engine.quorum.messages import (
     NO_NODE,
@@ -85,6 +86,7 @@ class Timing(NamedTuple):
     election_timeout_ms: int = 1000
     fetch_timeout_ms: int = 2000
     election_backoff_max_ms: int = 1000
+    first_election_wait_ms: int = 0  # see `first_election.py`; 0 gives plain Raft
 
 
 class LeaderChange(NamedTuple):
@@ -139,6 +141,8 @@ class RaftNode:
         self._led_epoch = state.epoch if state.leader_id == node_id else -1
         self._voted_directory = state.voted_directory_id
         self._leaderless_epochs = 0
+        wait_ms = self.timing.first_election_wait_ms
+        self._first_election = FirstElection(wait_ms) if wait_ms else None
         self._jitter = jitter
         self._ready = Ready()
 
@@ -378,8 +382,14 @@ class RaftNode:
             self._send(voter, self._vote(pre_vote=True))
         self._evaluate(role, now_ms)
 
-    def _begin_election(self, now_ms: int) -> None:
-        self._enter(self.epoch + 1)
+    def _win_pre_vote(self, role: ProspectiveState, now_ms: int) -> None:
+        if self._first_election is None or len(role.granted) == len(self.voters):
+            self._begin_election(now_ms)
+        elif self._first_election.has_waited(now_ms) and self._may_support(self._vote(pre_vote=True)):
+            self._begin_election(now_ms, SKIPPED_EPOCHS if self.log.end_offset else 0)
+
+    def _begin_election(self, now_ms: int, skipped_epochs: int = 0) -> None:
+        self._enter(self.epoch + 1 + skipped_epochs)
         self._voted_directory = self._own_directory
         role = CandidateState(self._election_deadline(now_ms), self.node_id, granted={self.node_id})
         self._become(role, f"stands for election in quorum epoch {self.epoch}")
@@ -403,7 +413,13 @@ class RaftNode:
     # ---- votes ----
 
     def _answer_vote(self, source: int, vote: Vote, now_ms: int) -> None:
+        if self._first_election is not None:
+            self._first_election.log_ends[source] = vote.last_epoch, vote.last_offset
         granted = vote.epoch == self.epoch and self._may_be_voter(source) and self._would_grant(source, vote)
+        if granted and not self._may_support(vote):
+            granted = False
+            waits = "has an empty metadata log, and votes only for the longest log once the other voters run"
+            self._ready.log_lines.append(f"node {self.node_id} {waits}")
         if granted and not vote.pre_vote:
             self._voted_directory = vote.directory_id
             self._become(
@@ -418,6 +434,12 @@ class RaftNode:
         """Whether the candidate may be a voter. Where directories are known, the log names the voters, and the
         candidate's log may have a newer set."""
         return source in self.voter_set or all(voter.directory_id != ANY_DIRECTORY for voter in self.voter_set)
+
+    def _may_support(self, vote: Vote) -> bool:
+        """Return False if this voter may have lost its disk, and the candidate may lack the lost records."""
+        if self._first_election is None or self.log.end_offset or self._own_directory != ANY_DIRECTORY:
+            return True
+        return self._first_election.may_empty_voter_support((vote.last_epoch, vote.last_offset), len(self.voters))
 
     def _would_grant(self, source: int, vote: Vote) -> bool:
         long_enough = (vote.last_epoch, vote.last_offset) >= (self.log.last_epoch, self.log.end_offset)
@@ -438,6 +460,8 @@ class RaftNode:
         if answer.epoch != self.epoch or not isinstance(role, expected) or source not in self.voter_set:
             return
         (role.granted if answer.granted else role.rejected).add(source)
+        if self._first_election is not None and answer.pre_vote and not answer.granted:
+            self._first_election.was_refused = True
         assert isinstance(role, ProspectiveState | CandidateState)
         self._evaluate(role, now_ms)
 
@@ -447,7 +471,7 @@ class RaftNode:
             if isinstance(role, CandidateState):
                 self._become_leader(role, now_ms)
             elif not role.defers:
-                self._begin_election(now_ms)
+                self._win_pre_vote(role, now_ms)
         elif result is ElectionOutcome.LOST:
             self._not_elected(role, now_ms)
 
@@ -521,7 +545,7 @@ class RaftNode:
 
     def _advance(self, high_watermark: int) -> None:
         if self.high_watermark is None or high_watermark > self.high_watermark:
-            self.high_watermark = high_watermark
+            self.high_watermark, self._first_election = high_watermark, None
             self._ready.high_watermark = high_watermark
 
     # ---- small things ----
