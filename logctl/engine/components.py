@@ -42,7 +42,13 @@ from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import Image, ResourceType
 from logctl.engine.controller.names import SHARE_STATE_TOPIC
 from logctl.engine.controller.tiered_topics import is_tiered
-from logctl.engine.controller.versions import ENGINE_FEATURE, ENGINE_LEVEL, MIN_ISR_FEATURE, SUPPORTED_FEATURES
+from logctl.engine.controller.versions import (
+    ENGINE_FEATURE,
+    ENGINE_LEVEL,
+    MIN_ISR_FEATURE,
+    SUPPORTED_FEATURES,
+    UNFLUSHED_FEATURE,
+)
 from logctl.engine.listeners.between_nodes import check_cluster_member, inter_broker_of
 from logctl.engine.listeners.settings import PROTOCOLS
 from logctl.engine.log.disk import Disk, DiskFault
@@ -159,6 +165,7 @@ class NodeComponents:
             wall=self.appends.wall,
             new_uuid=self._new_uuid,
             mark_dirty=self._mark_dirty,
+            prepare_truncation=self._prepare_metadata_truncation,
             clean=self.directories[0].clean,
             voters=tuple(sorted(voter.node_id for voter in settings.voters)),
             directory_id=directory_id,
@@ -168,6 +175,7 @@ class NodeComponents:
                 settings.integer("controller.quorum.election.timeout.ms"),
                 settings.integer("controller.quorum.fetch.timeout.ms"),
                 settings.integer("controller.quorum.election.backoff.max.ms"),
+                first_election_wait_ms=2 * settings.integer("controller.quorum.election.timeout.ms"),
             ),
             options=Options(
                 segment_bytes=settings.integer("metadata.log.segment.bytes"),
@@ -175,6 +183,11 @@ class NodeComponents:
                 snapshot_interval_ms=settings.integer("metadata.log.max.snapshot.interval.ms"),
             ),
         )
+
+    def _prepare_metadata_truncation(self, offset: int) -> str | None:
+        from logctl.engine.broker.metadata.lost_history import prepare_truncation
+
+        return prepare_truncation(self.metadata, self.directories, self._new_uuid, offset)
 
     def start(
         self,
@@ -256,7 +269,7 @@ class NodeComponents:
             log_event=self._log_event,
             offline_dirs=lambda: [one.directory_id for one in self.directories if one.failed],
             cordoned_dirs=lambda: [one.directory_id for one in self.directories if one.cordoned],
-            is_ready=lambda: self.replicas.losses.are_known(self.metadata.image),
+            is_ready=lambda: self.replicas.losses.are_known(self.metadata.image) and not self.broker.log_ends.is_busy,
         )
 
     def _voter_registration(self) -> VoterRegistration:
@@ -282,6 +295,7 @@ class NodeComponents:
         self.broker.authorization.is_loaded = True
         if self.settings.is_broker:
             yield from self.replicas.starting(image, self._clock())
+            self.broker.log_ends.start(image)
             self.broker.copy_replicas(copying_pace(self.settings))
             for coordinator in self.broker.coordinators:
                 coordinator.start(image, applied_offset, self._clock())
@@ -380,6 +394,7 @@ class NodeComponents:
             self.broker.client_quotas.configure(new.quotas)
         if self.settings.is_broker:
             self.replicas.apply(delta, now_ms)
+            self.broker.log_ends.apply(delta)
             for coordinator in self.broker.coordinators:
                 coordinator.apply(delta, self.metadata.applied_offset, now_ms)
             self._start_share_coordinator(new, self.metadata.applied_offset)
@@ -405,6 +420,8 @@ class NodeComponents:
     def _registration(self, advertised: Sequence[ListenerAddress]) -> BrokerRegistrationRequest:
         features = SUPPORTED_FEATURES | {KRAFT_VERSION: (0, NEWEST_KRAFT_VERSION), ENGINE_FEATURE: (0, ENGINE_LEVEL)}
         features[MIN_ISR_FEATURE] = 0, min(self.settings.with_dynamic({}).integer("min.insync.replicas"), 0x7FFF)
+        if not self.settings.flush_on_acks:
+            features[UNFLUSHED_FEATURE] = 0, 1
         return BrokerRegistrationRequest(
             broker_id=self.settings.node_id,
             cluster_id=self.cluster_id,

@@ -191,6 +191,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     20007: ("CLUSTER_ACTION:CLUSTER", ""),
     20008: ("DESCRIBE:CLUSTER", ""),
     20009: ("DESCRIBE:GROUP", "the response omits the topics that the user may not describe"),
+    20010: ("CLUSTER_ACTION:CLUSTER", ""),
 }
 
 

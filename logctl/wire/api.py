@@ -158,6 +158,7 @@ _TABLE: Final = (
     Api(20007, "CheckReplica", "0", "0+"),
     Api(20008, "DescribeBuild", "0", "0+"),
     Api(20009, "DescribeShareWindows", "0", "0+"),
+    Api(20010, "ReportLogEnds", "0", "0+"),
 )
 
 API: Final[dict[int, Api]] = {api.key: api for api in _TABLE}

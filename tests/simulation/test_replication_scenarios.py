@@ -78,6 +78,7 @@ def test_kip_279_logs_diverge_at_the_last_common_epoch_after_two_failovers() -> 
         yield lambda: cluster.all_unfenced() and len(cluster.partition.isr) == 3
         logs = [cluster.replica(one).log for one in (1, 2, 3)]
         yield lambda: {log.end_offset for log in logs} == {2}
+        yield lambda: {cluster.replica(node_id).high_watermark for node_id in (1, 2, 3)} == {2}
 
     cluster.run_script(script())
 

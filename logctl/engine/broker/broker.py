@@ -25,7 +25,9 @@ from logctl.engine.broker.partitions.scrubber import Scrubber
 from logctl.engine.broker.producer_ids import ProducerIds
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.replication.directory_assignments import AssignmentsManager
+from logctl.engine.broker.replication.divergence import DivergedLogs
 from logctl.engine.broker.replication.isr_manager import IsrManager
+from logctl.engine.broker.replication.log_end_reporter import LogEndReporter
 from logctl.engine.broker.replication.replica_checks import ReplicaChecks
 from logctl.engine.broker.replication.replicated_offsets import offset_for_round
 from logctl.engine.broker.replication.throttles import ReplicationQuotas
@@ -84,6 +86,11 @@ class NodeSettings(Protocol):
 class Broker:
     """One node's broker. `log_event` writes a kind and a sentence to the node's log, through `log_levels`."""
 
+    # Set when the node starts.
+    quorum_channel: QuorumChannel
+    voter_changes: VoterChanges
+    lifecycle: BrokerLifecycle
+
     def __init__(
         self,
         *,
@@ -123,9 +130,8 @@ class Broker:
         self.controller_tasks = ControllerTasks(metadata, settings, log_event)
         self.client_quotas = ClientQuotas(settings)
         self.throttles = ReplicationQuotas(node_id, settings, lambda: self.metadata.image)
-        self.quorum_channel: QuorumChannel
-        self.voter_changes: VoterChanges
-        self.lifecycle: BrokerLifecycle
+        self.log_ends = LogEndReporter(self)
+        self.diverged_logs = DivergedLogs(replicas.new_id, log_event)
         self.directory_watch: DirectoryWatch
         self.isr_manager: IsrManager | None = None
         """None until the logs are open."""
@@ -178,6 +184,7 @@ class Broker:
     def join(self, transport: Transport, quorum_channel: QuorumChannel) -> None:
         """Communicate with other nodes, if there are any, by `transport`."""
         self._transport = transport
+        self.metadata.listeners.append(self.diverged_logs.note_elections)
         self.components.add(self.controller_tasks, exchanges=True)
         self.quorum_channel = self.components.add(quorum_channel, exchanges=True)
         self._forwarding = Forwarding(
@@ -220,6 +227,7 @@ class Broker:
             self.settings.integer("broker.session.timeout.ms"),
         )
         self.components.add(self.isr_manager, exchanges=True)
+        self.components.add(self.log_ends, exchanges=True)
         self.components.add(ReplicaChecks(self))
 
     def restart_behind_remote_part(self, replica: Replica, start_offset: int) -> None:

@@ -158,6 +158,7 @@ SERVED_BY_CONTROLLER: Final = (
     82,  # UpdateRaftVoter
     94,  # UnregisterController
     20008,  # DescribeBuild
+    20010,  # ReportLogEnds
 )
 """The APIs of the listeners in controller.listener.names: the quorum, registration of brokers, forwarded requests
 (`forwarding.py`), and tools that are given --bootstrap-controller (KIP-919)."""

@@ -4,11 +4,12 @@ A registration gets the offset of its record as broker epoch: a later one of the
 carry an older epoch are refused. A broker whose previous registration did not end in order may have lost what it had
 not flushed, so its partitions start a new leader epoch: clients that were ahead then notice and step back (KIP-320);
 where eligible leader replicas are kept it is in sync with nothing and eligible for nothing until it has caught up
-(KIP-966).
+(KIP-966), or wins a comparison of logs (`log_comparison.py`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Set
 from typing import Any
 
 from logctl.engine.controller.decision import Controller, Decision
@@ -25,9 +26,14 @@ from logctl.wire.stored.unregister_broker_record import UnregisterBrokerRecord
 
 
 def register_broker(
-    controller: Controller, request: BrokerRegistrationRequest, *, heard_of: bool = False
+    controller: Controller,
+    request: BrokerRegistrationRequest,
+    *,
+    heard_of: bool = False,
+    unheard: Set[int] = frozenset(),
 ) -> Decision[BrokerRegistrationResponse]:
     """Take a broker in, fenced; the answer carries its epoch. `heard_of`: the broker registered under this id is alive.
+    For `unheard` see `without`.
 
     Raises WireError: among others DUPLICATE_BROKER_REGISTRATION while another broker has a session under the id.
     """
@@ -44,7 +50,9 @@ def register_broker(
     records: list[Any] = [broker_record(registered)]
     if before is not None:
         orderly = before.epoch == request.previous_broker_epoch
-        records += without(ElectionRules(controller).after(records), request.broker_id, lost=not orderly)
+        records += without(
+            ElectionRules(controller).after(records), request.broker_id, lost=not orderly, unheard=unheard
+        )
     return Decision(records, BrokerRegistrationResponse(broker_epoch=registered.epoch))
 
 
@@ -130,12 +138,12 @@ def _registration(
     )
 
 
-def fence_broker(controller: Controller, broker_id: int) -> Decision[None]:
-    """Fence a broker that is registered, and take its partitions away."""
+def fence_broker(controller: Controller, broker_id: int, unheard: Set[int] = frozenset()) -> Decision[None]:
+    """Fence a broker that is registered, and take its partitions away. For `unheard` see `without`."""
     change = BrokerRegistrationChangeRecord(
         broker_id=broker_id, broker_epoch=controller.image.brokers[broker_id].epoch, fenced=1
     )
-    return Decision([change, *without(ElectionRules(controller).after([change]), broker_id)], None)
+    return Decision([change, *without(ElectionRules(controller).after([change]), broker_id, unheard=unheard)], None)
 
 
 def unregister_broker(controller: Controller, request: UnregisterBrokerRequest) -> Decision[UnregisterBrokerResponse]:

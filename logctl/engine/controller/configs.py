@@ -17,7 +17,7 @@ from logctl.engine.controller.config_kinds import kind_of
 from logctl.engine.controller.config_types import ConfigType, as_text, typed
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.election_rules import ElectionRules
-from logctl.engine.controller.image import EMPTY, Resource, ResourceType, TopicImage
+from logctl.engine.controller.image import EMPTY, NO_LEADER, Resource, ResourceType, TopicImage
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages import alter_configs as whole
@@ -110,8 +110,8 @@ def _difference(resource: Resource, now: Mapping[str, str], after: Mapping[str, 
 def _forget_eligible(
     controller: Controller, resource: Resource, now: Mapping[str, str], after: Mapping[str, str]
 ) -> list[Any]:
-    """Eligible leader replicas depend on min.insync.replicas, so a new value clears them (KIP-966). Where no replica is
-    in sync, the last known leader is kept: without it only an unclean election would help."""
+    """Eligible leader replicas depend on min.insync.replicas, so a new value clears them (KIP-966). A partition without
+    a leader commits nothing, so it keeps its lists: without them only an unclean election would help."""
     kind, owner = resource
     everywhere = kind == ResourceType.BROKER
     if now.get(_LEAST) == after.get(_LEAST) or not (everywhere or kind == ResourceType.TOPIC):
@@ -126,10 +126,13 @@ def _forget_eligible(
 def _last_leaders(topic: TopicImage) -> list[PartitionChangeRecord]:
     return [
         PartitionChangeRecord(
-            partition_id=number, topic_id=topic.topic_id, last_known_elr=list(partition.last_known_elr)
+            partition_id=number,
+            topic_id=topic.topic_id,
+            eligible_leader_replicas=list(partition.elr),
+            last_known_elr=list(partition.last_known_elr),
         )
         for number, partition in topic.partitions.items()
-        if partition.last_known_elr and not partition.isr
+        if partition.leader == NO_LEADER and (partition.elr or partition.last_known_elr)
     ]
 
 

@@ -19,7 +19,7 @@ from logctl.engine.controller.image import (
     TopicImage,
 )
 from logctl.engine.controller.replay import apply
-from logctl.engine.controller.versions import MIN_ISR_FEATURE
+from logctl.engine.controller.versions import MIN_ISR_FEATURE, reports_log_ends
 
 ELIGIBLE_FEATURE: Final = "eligible.leader.replicas.version"
 ELIGIBLE_SINCE: Final = 23
@@ -90,8 +90,17 @@ class ElectionRules:
 
     def may_lead(self, partition: PartitionRegistration, broker_id: int) -> bool:
         """Whether the broker is active and its replica lies in a directory that works."""
+        return self.has_usable_directory(partition, broker_id) and self.image.brokers[broker_id].active
+
+    def has_usable_directory(self, partition: PartitionRegistration, broker_id: int) -> bool:
+        """Return whether the broker is registered, and its replica lies in a directory that works."""
         broker = self.image.brokers.get(broker_id)
-        return broker is not None and broker.active and is_usable(partition.directory_of(broker_id), broker.log_dirs)
+        return broker is not None and is_usable(partition.directory_of(broker_id), broker.log_dirs)
+
+    def compares_logs(self, partition: PartitionRegistration) -> bool:
+        """Return whether the partition has several replicas, and all their brokers report their logs."""
+        brokers = (self.image.brokers.get(broker_id) for broker_id in partition.replicas)
+        return len(partition.replicas) > 1 and all(reports_log_ends(broker.features) for broker in brokers if broker)
 
 
 def is_usable(directory: bytes, log_dirs: tuple[bytes, ...]) -> bool:

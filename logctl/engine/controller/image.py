@@ -74,6 +74,15 @@ class PartitionRegistration(NamedTuple):
     elr: tuple[int, ...] = ()
     last_known_elr: tuple[int, ...] = ()
 
+    @property
+    def holders(self) -> set[int]:
+        """The replicas that have received every committed record; a crash or a restore may have removed some since."""
+        return {*self.isr, *self.elr, *self.last_known_elr}
+
+    def is_in_sync_with_leader(self, broker_id: int) -> bool:
+        """Return whether the partition has a leader, and this broker is in sync."""
+        return self.leader != NO_LEADER and broker_id in self.isr
+
     def directory_of(self, broker_id: int) -> bytes:
         """The directory of that replica; MIGRATING_DIRECTORY when it was never said."""
         place = self.replicas.index(broker_id)

@@ -13,6 +13,9 @@ replicas,
 
 3 and 4 may lose records: the partition is then marked as recovering, and its set of eligible replicas is emptied.
 
+If all brokers of a partition report their logs, only rule 1 applies, and only while the partition has a leader. Every
+other election compares the logs (`log_comparison.py`).
+
 The last member of the in-sync set stays in it although it is gone, because no other replica has all records; it leaves
 only when it has lost its data. Members that leave while fewer than min.insync.replicas remain become
 eligible: what is committed without them is not acknowledged then. Once there are enough, the list is cleared.
@@ -60,7 +63,24 @@ def settle(
     `target` has the wanted replicas and the present leader; brokers in `lost` have lost their data.
     """
     eligible = _others((*before.isr, *before.elr) if terms.keeps_eligible else before.elr, target, lost)
-    choice = _choose(terms, topic, before, target, eligible, wish)
+    return _carry_out(terms, topic, before, target, _choose(terms, topic, before, target, eligible, wish), lost)
+
+
+def with_leader(
+    terms: ElectionRules, topic: TopicImage, partition: PartitionRegistration, leader: int, *, is_unclean: bool
+) -> PartitionRegistration:
+    """Return the partition with this leader as its only in-sync replica."""
+    return _carry_out(terms, topic, partition, partition, _Choice(leader, (leader,), is_unclean), frozenset())
+
+
+def _carry_out(
+    terms: ElectionRules,
+    topic: TopicImage,
+    before: PartitionRegistration,
+    target: PartitionRegistration,
+    choice: _Choice,
+    lost: frozenset[int],
+) -> PartitionRegistration:
     stays = choice.isr or tuple(one for one in before.isr if one in target.replicas and one not in lost)
     settled = target._replace(leader=choice.leader, isr=stays)
     if choice.recovering:
@@ -87,6 +107,8 @@ def _choose(
 ) -> _Choice:
     there = [one for one in target.replicas if terms.may_lead(target, one)]
     in_sync = [one for one in there if one in target.isr]
+    if (before.leader == NO_LEADER or not in_sync) and terms.compares_logs(target):
+        return _Choice(NO_LEADER, target.isr)
     if in_sync:
         return _Choice(_among(in_sync, target, wish), target.isr)
     found = next((one for one in there if one in eligible), None)
@@ -116,7 +138,8 @@ def _with_eligible(
 ) -> PartitionRegistration:
     if not terms.keeps_eligible:
         return _with_leftovers(settled, lost)
-    if len(settled.isr) >= min(terms.least_in_sync(topic, settled.replicas), len(settled.replicas)):
+    has_enough = len(settled.isr) >= min(terms.least_in_sync(topic, settled.replicas), len(settled.replicas))
+    if has_enough and settled.leader != NO_LEADER:
         return settled._replace(elr=(), last_known_elr=())
     eligible = _others((*before.isr, *before.elr), settled, lost)
     known = (*before.isr, *before.last_known_elr, *before.elr)

@@ -9,7 +9,7 @@ decision it is worked out once for each way to stand (`_Case`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence, Set
 from typing import Any, NamedTuple
 
 from logctl.engine.controller.election_rules import DIRECTORIES_SINCE, ElectionRules
@@ -54,7 +54,7 @@ def change(
     case = _Case(topic.topic_id, _without_epochs(before), _without_epochs(target), wish, lost, renew)
     if case not in terms.cases:
         after = settle(terms, topic, before, completed(target), wish, lost)
-        terms.cases[case] = _record(terms, topic.topic_id, number, before, after, renew)
+        terms.cases[case] = change_record(terms, topic.topic_id, number, before, after, renew)
     known: PartitionChangeRecord | None = terms.cases[case]
     return None if known is None else for_partition(known, topic.topic_id, number)
 
@@ -100,15 +100,16 @@ def with_replicas(
     return partition._replace(replicas=tuple(replicas), directories=directories)
 
 
-def _record(
+def change_record(
     terms: ElectionRules,
     topic_id: bytes,
     number: int,
     before: PartitionRegistration,
     after: PartitionRegistration,
-    renew: bool,
+    renew: bool = False,
 ) -> PartitionChangeRecord | None:
-    """A removed replica must notice that, so its removal begins a new leader epoch, as a new leader does."""
+    """Return the record that leads from one state of a partition to another, or None if they are equal."""
+    # A removed replica must notice its removal, which therefore begins a new leader epoch.
     left = not set(before.replicas) <= set(after.replicas)
     renewed = (left or renew) and after.leader != NO_LEADER
     if before == after and not renewed:
@@ -144,11 +145,14 @@ def places_of(image: Image, broker_id: int) -> Iterator[Place]:
                 yield topic, number, partition
 
 
-def without(terms: ElectionRules, broker_id: int, *, lost: bool = False) -> list[Any]:
+def without(terms: ElectionRules, broker_id: int, *, lost: bool = False, unheard: Set[int] = frozenset()) -> list[Any]:
     """Changes that take a broker, which `terms` know as gone, out of the in-sync sets and out of leadership.
 
     `lost`: it came back without having stopped in order, so it may lack what it had. Where eligible replicas are kept
     it then leaves also the sets it is the last member of, and is not eligible either.
+
+    `unheard`: the brokers without a heartbeat since a restart of the quorum. They may be down too, so a partition is
+    not left to them alone: it loses its leader, and all in-sync replicas remain candidates for a comparison of logs.
     """
     gone = frozenset((broker_id,)) if lost and terms.keeps_eligible else frozenset[int]()
     records = []
@@ -158,8 +162,10 @@ def without(terms: ElectionRules, broker_id: int, *, lost: bool = False) -> list
         if broker_id in partition.isr or broker_id == partition.leader or broker_id in partition.elr:
             case = topic.topic_id, _without_epochs(partition)
             if case not in alike:
-                target = partition._replace(isr=tuple(one for one in partition.isr if one != broker_id))
-                alike[case] = change(terms, topic, number, target, lost=gone)
+                isr = tuple(one for one in partition.isr if one != broker_id)
+                if (partition.leader == NO_LEADER or set(isr) <= unheard) and terms.compares_logs(partition):
+                    isr = ()  # the last members stay in the set
+                alike[case] = change(terms, topic, number, partition._replace(isr=isr), lost=gone)
             if (known := alike[case]) is not None:
                 records.append(for_partition(known, topic.topic_id, number))
     return records

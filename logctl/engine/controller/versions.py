@@ -6,6 +6,7 @@ Apache Kafka 4.4). Records that are not listed have one version only.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final
 
 OLDEST_METADATA_LEVEL: Final = 7
@@ -35,7 +36,7 @@ SUPPORTED_FEATURES: Final[dict[str, tuple[int, int]]] = {
 ENGINE_FEATURE: Final = "logctl.engine"
 """Never finalized. Brokers of logctl register it, so that a controller can tell them from those of Apache Kafka."""
 
-ENGINE_LEVEL: Final = 2
+ENGINE_LEVEL: Final = 3
 """The highest level of `ENGINE_FEATURE` that a broker of this version registers."""
 
 SERVED_FROM_ENGINE_LEVEL: Final = {"share.version": 2, "streams.version": 2}
@@ -44,12 +45,20 @@ SERVED_FROM_ENGINE_LEVEL: Final = {"share.version": 2, "streams.version": 2}
 MIN_ISR_FEATURE: Final = "logctl.min.insync.replicas"
 """Never finalized. The highest level that a broker registers is the min.insync.replicas of its own file."""
 
+UNFLUSHED_FEATURE: Final = "logctl.unflushed"
+"""Never finalized. A broker with log.flush.policy=os registers it, and reads it again at its next start."""
+
 _NAMES: Final = (
     *("3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2"),
     *("3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0"),
     *("4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0"),
     *("4.4-IV0", "4.4-IV1", "4.4-IV2"),
 )
+
+
+def reports_log_ends(features: Mapping[str, tuple[int, int]]) -> bool:
+    """Return whether a broker that has registered these features sends ReportLogEnds."""
+    return features.get(ENGINE_FEATURE, (0, 0))[1] >= 3
 
 
 def level_name(level: int) -> str:

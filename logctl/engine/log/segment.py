@@ -404,10 +404,10 @@ class Segment:
         for path in self.files():
             set_aside(self._files.disk, path, reason, notes if path.endswith(".log") else [])
 
-    def keep_tail(self, position: int) -> str:
+    def keep_tail(self, position: int, path: str = "") -> str:
         """Copy what is about to be cut off to a file of its own, durably; answers its path. Raises DiskFault."""
         disk, source = self._files.disk, self.file()
-        path = f"{self.path('.log')}.{position}.damaged"
+        path = path or f"{self.path('.log')}.{position}.damaged"
         copy = disk.open(path, create=True)
         for at in range(position, self.size, _COPY_BYTES):
             copy.pwritev([source.pread(min(_COPY_BYTES, self.size - at), at)], at - position)

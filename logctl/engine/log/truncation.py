@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.log import transaction_index as aborted_transactions
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.producer_snapshot import encode as encode_producers
@@ -15,6 +17,7 @@ from logctl.engine.log.replay import replay
 from logctl.engine.log.restored_segments import MARK as TAKEN_BACK
 from logctl.engine.log.restored_segments import set_aside_bytes
 from logctl.engine.log.segment import Segment
+from logctl.engine.log.strays import Truncation, create_for_truncation
 
 if TYPE_CHECKING:
     from logctl.engine.log.log import Log
@@ -34,8 +37,30 @@ class LogTruncation:
         self._taken_back_end = found.end_offset
         self._has_set_aside = found.has_set_aside
 
-    def truncate_to(self, offset: int) -> None:
+    def prepare_stray(self, stray: str, truncation: Truncation) -> None:
+        """Create a stray folder for `truncate_to`, and copy the end of the segment that will be cut into the folder.
+
+        Raises DiskFault, and leaves no folder then if it can.
+        """
+        log = self.log
+        segment = log.history.segments[log.history.index_of(truncation.offset)]
+        holder, position = log.history.locate(truncation.offset)
+        try:
+            create_for_truncation(log.disk, stray, truncation)
+            if holder is segment and position < segment.size:
+                base_offset = int.from_bytes(segment.file().pread(8, position))
+                segment.keep_tail(position, f"{stray}/{base_offset:020d}.log")
+        except DiskFault:
+            with suppress(DiskFault):
+                for name in log.disk.listdir(stray):
+                    log.disk.remove(f"{stray}/{name}")
+                log.disk.remove_dir(stray)
+            raise
+
+    def truncate_to(self, offset: int, stray: str | None = None) -> None:
         """Cut off everything from `offset` on (a follower that diverged). Durable on return. Raises DiskFault.
+
+        Whole segments move to the folder `stray` (see `prepare_stray`), if there is one.
 
         A cut within the remote part empties the whole log, because the producers at that offset are not known.
 
@@ -48,12 +73,14 @@ class LogTruncation:
             log.appender.take_latest_epoch()
             return
         if offset < log.history.segments[0].base:
+            for segment in reversed(log.history.cut(1) if stray else []):
+                self._remove_now(segment, stray)
             self.truncate_fully_at(min(offset, log.start_offset), log.active.created_ms)
             return
         at = log.history.index_of(offset)
         begins_there = at > 0 and log.history.bases[at] == offset and self._was_taken_back(log.history.segments[at])
         for segment in reversed(log.history.cut(at if begins_there else at + 1)):  # a crash must leave no gap
-            self._remove_now(segment)
+            self._remove_now(segment, stray)
         segment, position = log.history.locate(offset)
         log.active = segment
         if segment in log.unflushed.unsealed:
@@ -101,7 +128,7 @@ class LogTruncation:
         self._after_cut(part.end_offset)
         log.flushed_end = part.end_offset
 
-    def _remove_now(self, segment: Segment) -> None:
+    def _remove_now(self, segment: Segment, stray: str | None = None) -> None:
         log = self.log
         log.unflushed.forget(segment)
         if self._was_taken_back(segment):
@@ -111,7 +138,10 @@ class LogTruncation:
             return
         segment.release()
         for path in segment.files():
-            if not path.endswith(".snapshot"):
+            if stray and path.endswith(".log") and segment.size:
+                log.disk.rename(path, f"{stray}/{segment.base:020d}.log")
+                log.disk.sync_dir(stray)
+            elif not path.endswith(".snapshot"):
                 log.disk.remove(path)
 
     def _after_cut(self, end_offset: int) -> None:

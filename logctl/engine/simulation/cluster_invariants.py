@@ -9,8 +9,8 @@ The message of `InvariantViolation` begins with the name of the invariant:
 - *completeness*: a new leader has everything that was committed before;
 - *admin*: acknowledged changes of topics and configs are in the newest committed image; *broker epochs* only grow;
 - *fenced*: a fenced broker leads nothing; *ISR*: a leader is in sync, and an in-sync node is a replica;
-- *elected*: a new leader of a partition was in sync or eligible, unless an unclean election was requested; its leader
-  epoch never falls;
+- *elected*: a new leader of a partition was in sync or eligible, or has won a comparison of logs, unless an unclean
+  election was requested; its leader epoch never falls;
 - *one leader* of a partition and leader epoch; its *high watermark* never falls and is on the disk of all in-sync
   replicas;
 - *in sync*: a replica that joins the in-sync set has everything below the high watermark on its disk;
@@ -370,13 +370,13 @@ class ClusterInvariants:
 
 
 def _may_lead(was: PartitionRegistration, now: PartitionRegistration) -> list[int]:
-    """The replicas that may become leader: in-sync and eligible ones, those that complete a reassignment, and the last
-    known leader when no other is left (KIP-966)."""
+    """The replicas that may become leader: in-sync and eligible ones, those that complete a reassignment, and after a
+    time without a leader the winner of a comparison of logs, which *in sync* and *whole* check."""
+    if was.leader < 0:
+        return sorted(was.replicas)
     found = {*was.isr, *was.elr}
     if (was.adding or was.removing) and now.leader_recovery_state == SOUND:
         found |= set(now.isr)
-    if not was.isr and now.leader_recovery_state != SOUND:
-        found |= set(was.last_known_elr[:1])
     return sorted(found)
 
 

@@ -6,6 +6,7 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
+from logctl.wire.messages.report_log_ends import LogEnd
 from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struct, array, field
 
 
@@ -32,8 +33,17 @@ class FaultyLogDir(Struct):
     hint: str = field(STRING, "0+")  # what the operator can do
 
 
+class StrayFolder(Struct):
+    path: str = field(STRING, "0+")  # absolute path of the folder
+    offset: int = field(INT64, "0+", default=-1)  # the first offset that a truncation moved here; -1: a whole log
+    end_offset: int = field(INT64, "0+", default=-1)  # the log end offset before the truncation
+    is_loss: bool = field(BOOL, "0+")  # there is evidence that the truncation removed committed records
+
+
 class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"):
     throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed this client
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
     partitions: list[DamagedPartition] = field(array(DamagedPartition), "0+")  # replicas on this broker
     log_dirs: list[FaultyLogDir] = field(array(FaultyLogDir), "0+")  # directories that do not work
+    leaderless_logs: list[LogEnd] = field(array(LogEnd), "0+", tagged="0+", tag=0)  # replicas without a leader
+    strays: list[StrayFolder] = field(array(StrayFolder), "0+", tagged="0+", tag=1)  # records that were set aside

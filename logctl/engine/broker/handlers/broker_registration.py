@@ -27,6 +27,9 @@ VERSIONS = (0, 4)
 def handle(broker: Broker, request: Request[BrokerRegistrationRequest], now_ms: int) -> Answer:
     own = request.body.broker_id == broker.node_id
     heard_of = not own and broker.controller_tasks.is_id_in_use(request.body, now_ms)
+    unheard = broker.controller_tasks.unheard_brokers()
     return answer_decided(
-        broker, request, lambda controller: register_broker(controller, request.body, heard_of=heard_of)
+        broker,
+        request,
+        lambda controller: register_broker(controller, request.body, heard_of=heard_of, unheard=unheard),
     )

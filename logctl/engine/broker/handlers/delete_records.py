@@ -107,7 +107,7 @@ class DelayedDeleteRecords(DelayedOperation):
             return True
         image = self._broker.metadata.image
         unfenced = {broker.broker_id for broker in image.brokers.values() if not broker.fenced}
-        eligible = image.topics[replica.topic].partitions[replica.partition].elr
+        eligible = image.topics[replica.topic].partitions[replica.partition].holders
         result.low_watermark = replica.lowest_start(unfenced.union(eligible))
         return result.low_watermark >= cut.offset
 

@@ -2,25 +2,30 @@
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each damaged replica: the first
 offsets that cannot be read, and what is wrong there. A replica that was set aside and copied again stays listed, as
-replaced, until the node stops. Log directories that refuse writes or are closed are listed with their fault.
+replaced, until the node stops. Log directories that refuse writes or are closed are listed with their fault. The
+response also has the ends of the logs whose partition has no leader, and the stray folders.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.request import Request
+from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.strays import list_strays
 from logctl.wire.messages.describe_damage import (
     DamagedPartition,
     DescribeDamageRequest,
     DescribeDamageResponse,
     FaultyLogDir,
+    StrayFolder,
 )
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
     from logctl.engine.broker.partitions.log_dirs import LogDir
-    from logctl.engine.log.disk import DiskFault
 
 API_KEY = 20005
 VERSIONS = (0, 0)
@@ -51,4 +56,16 @@ def handle(broker: Broker, request: Request[DescribeDamageRequest], now_ms: int)
         for directory in broker.directory_watch.directories
         if (fault := directory.obstacle or directory.fault) is not None
     ]
-    return DescribeDamageResponse(partitions=partitions, log_dirs=log_dirs)
+    return DescribeDamageResponse(
+        partitions=partitions,
+        log_dirs=log_dirs,
+        leaderless_logs=broker.log_ends.leaderless_logs(),
+        strays=list(_strays(broker)),
+    )
+
+
+def _strays(broker: Broker) -> Iterator[StrayFolder]:
+    for directory in broker.directory_watch.directories:
+        with suppress(DiskFault):  # the directory is listed with its fault
+            for path, truncation in list_strays(directory.disk, directory.path):
+                yield StrayFolder(path, *truncation) if truncation else StrayFolder(path)

@@ -1,4 +1,4 @@
-"""ElectLeaders (43), versions 0 to 2: elects the preferred replica of partitions or, unclean, any that is alive.
+"""ElectLeaders (43), versions 0 to 2: elects the preferred replica of partitions or, unclean, the longest live one.
 
 Version 1 adds unclean elections (KIP-460). Where the preferred replica leads already, or for an unclean election any
 does, the answer is ELECTION_NOT_NEEDED; asked about all partitions (null), those are left out. With one node every
@@ -23,7 +23,10 @@ VERSIONS = (0, 2)
 
 
 def handle(broker: Broker, request: Request[ElectLeadersRequest], now_ms: int) -> Answer:
-    return answer_decided(broker, request, lambda controller: elections.elect_leaders(controller, request.body))
+    reports = broker.controller_tasks.log_elections.reports
+    return answer_decided(
+        broker, request, lambda controller: elections.elect_leaders(controller, request.body, reports)
+    )
 
 
 def refused(request: Request[ElectLeadersRequest], error: WireError) -> ElectLeadersResponse:

@@ -348,7 +348,7 @@ class Fetching:
     def _data_from_outline(self, replica: Replica, wanted: CachedPartition) -> PartitionData:
         """Nothing new, of a log that need not be opened to know that."""
         assert replica.outline is not None
-        start_offset, end_offset, _ = replica.outline
+        start_offset, end_offset, *_ = replica.outline
         self._note_progress(replica, wanted.asked)
         result = PartitionData(
             wanted.asked.partition,

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 BUSY_NOTICE_EPOCH: Final = -2
 """The broker epoch of a heartbeat that only reports a busy node. No registration has it, so the request is refused."""
 _RETRY_MS: Final = 50
+_POLL_MS: Final = 10
 _LEAVE_UNANSWERED_MS: Final = 1000
 """A broker that shuts down and gets no response from a controller stops after so long."""
 _FINAL: Final = (errors.INCONSISTENT_CLUSTER_ID, errors.UNSUPPORTED_VERSION, errors.INVALID_REGISTRATION)
@@ -57,7 +58,7 @@ class Stage(Enum):
 class BrokerLifecycle:
     """`open_logs` is called once, and iterated to its end, when the metadata up to the registration is applied.
     `on_unfenced` is called each time the controller unfences the broker, `on_fatal` with the reason when it never will.
-    The broker does not ask to be unfenced before `is_ready()`."""
+    The broker does not ask to be unfenced before `is_ready()`, nor before its registration is on its own disk."""
 
     def __init__(
         self,
@@ -107,9 +108,12 @@ class BrokerLifecycle:
         if self._in_flight or now_ms < self._due_ms or self._metadata.leader_id < 0:
             return
         if self.stage is Stage.REGISTERING:
-            self._ask(self._registration, self._registered)
-        elif self.stage is Stage.FENCED and not self._is_ready():
-            self._due_ms = now_ms + _RETRY_MS
+            if self._metadata.high_watermark:  # the node has accepted the quorum's history (`lost_history.py`)
+                self._ask(self._registration, self._registered)
+            else:
+                self._due_ms = now_ms + _POLL_MS
+        elif self.stage is Stage.FENCED and not (self._metadata.log.flushed_end > self.epoch and self._is_ready()):
+            self._due_ms = now_ms + _POLL_MS
         elif self.stage not in (Stage.CATCHING_UP, Stage.GONE):
             self._ask(self._heartbeat(), self._heartbeat_answered)
 

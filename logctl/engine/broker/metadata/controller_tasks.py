@@ -26,6 +26,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.metadata.leader_watch import LeaderWatch
+from logctl.engine.broker.metadata.log_elections import LogElections
 from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
 from logctl.engine.controller.brokers import fence_broker
 from logctl.engine.controller.decision import Controller, Decision
@@ -66,6 +67,8 @@ class ControllerTasks:
         self._metadata = metadata
         self._settings = settings
         self._log_event = log_event
+        self.log_elections = LogElections(metadata, log_event)
+        self._unheard = set(metadata.stored_image.brokers)
         self._epoch = -1
         self._high_watermark = 0
         self._committed_ms = 0
@@ -85,6 +88,8 @@ class ControllerTasks:
             self.punctuality.note_late(now_ms)
         if not metadata.is_leader:
             self._epoch, self._ticked_ms = -1, now_ms
+            if metadata.high_watermark:  # an earlier controller has heard the brokers
+                self._unheard.clear()
             self._leader_watch.tick(now_ms)
             return
         if self._epoch != metadata.epoch:
@@ -95,6 +100,8 @@ class ControllerTasks:
         if self._high_watermark != metadata.high_watermark or metadata.high_watermark >= metadata.log_end:
             self._high_watermark, self._committed_ms = metadata.high_watermark, now_ms
         self._watch_brokers(now_ms)
+        if (due_ms := self.log_elections.next_deadline_ms()) is not None and now_ms >= due_ms:
+            self._decide(self.log_elections.elect)
         if now_ms >= self._rebalance_ms:
             self._rebalance_ms = now_ms + self._balance_period_ms()
             if self._settings.flag("auto.leader.rebalance.enable"):
@@ -115,7 +122,12 @@ class ControllerTasks:
             self.sessions.extend(now_ms - self._ticked_ms, now_ms)
             self.punctuality.note_late(now_ms)
 
+    def unheard_brokers(self) -> frozenset[int]:
+        """Return the brokers without a heartbeat so far, if this is the first controller since the node's start."""
+        return frozenset(self._unheard)
+
     def heartbeat_arrived(self, broker_id: int, now_ms: int) -> None:
+        self._unheard.discard(broker_id)
         self._suspects.discard(broker_id)
         self.sessions.touch(broker_id, now_ms)
 
@@ -158,7 +170,7 @@ class ControllerTasks:
         if self._epoch < 0:
             return self._leader_watch.next_deadline_ms(self._ticked_ms)
         dues_ms = self._look_ms, self._rebalance_ms, self._unclean_election_ms, self._token_expiry_ms
-        return min(due for due in dues_ms if due is not None)
+        return min(due for due in (*dues_ms, self.log_elections.next_deadline_ms()) if due is not None)
 
     def _watch_brokers(self, now_ms: int) -> None:
         image, sessions = self._metadata.image, self.sessions
@@ -225,7 +237,9 @@ class ControllerTasks:
     def _begin_fencing(self, broker_id: int, reason: str) -> None:
         self._log_event("controller", f"{reason}: the broker is fenced")
         self._being_fenced.add(broker_id)
-        self._decide(partial(_fence, broker_id), lambda decision: self._being_fenced.discard(broker_id))
+        self._decide(
+            partial(_fence, broker_id, self.unheard_brokers()), lambda decision: self._being_fenced.discard(broker_id)
+        )
 
     def _rebalanced(self, decision: Decision[Any]) -> None:
         if decision.response:
@@ -255,7 +269,7 @@ def _is_logctl(broker: BrokerRegistration) -> bool:
     return ENGINE_FEATURE in broker.features or replicates_at_controller(broker)
 
 
-def _fence(broker_id: int, controller: Controller) -> Decision[Any]:
+def _fence(broker_id: int, unheard: frozenset[int], controller: Controller) -> Decision[Any]:
     """Meanwhile it may have been fenced, or forgotten, by a decision that is not committed yet."""
     broker = controller.image.brokers.get(broker_id)
-    return Decision([], None) if broker is None or broker.fenced else fence_broker(controller, broker_id)
+    return Decision([], None) if broker is None or broker.fenced else fence_broker(controller, broker_id, unheard)

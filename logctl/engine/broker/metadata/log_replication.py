@@ -29,6 +29,7 @@ from logctl.engine.quorum.messages import NO_NODE
 from logctl.engine.quorum.raft import RaftNode
 from logctl.engine.quorum.voters import VoterHistory
 from logctl.wire import errors
+from logctl.wire.records import HEADER_BYTES
 
 PORTION_BYTES: Final = 8 << 20
 
@@ -71,6 +72,8 @@ class MetadataFetchResponse(NamedTuple):
 
 Snapshots = Callable[[], list[OffsetAndEpoch]]
 """Lists the snapshots, newest first."""
+PrepareTruncation = Callable[[int], str | None]
+"""Is called with the offset before a truncation: `lost_history.prepare_truncation`."""
 
 
 class MetadataLogView:
@@ -143,6 +146,14 @@ def _parting(view: MetadataLogView, question: MetadataFetchRequest) -> Diverging
     return DivergingEpoch(max(epoch, 0), max(end_offset, 0))
 
 
+def has_other_origin(log: Log, first_batches: bytes) -> bool:
+    """Return whether the first batches of another metadata log show that it was begun separately. Raises DiskFault."""
+    own = log.read(0, 1, log.written_end)
+    # The header has the time of the first election, and the batch's checksum.
+    header = own.file.pread(HEADER_BYTES, own.position) if own.file else b""
+    return bool(first_batches) and not first_batches.startswith(header)
+
+
 def _read(log: Log, offset: int) -> bytes:
     found = log.read(offset, PORTION_BYTES, log.written_end, minimum_one_batch=True)
     return b"" if found.file is None else found.file.pread(found.length, found.position)
@@ -151,7 +162,10 @@ def _read(log: Log, offset: int) -> bytes:
 class MetadataFetcher:
     """The follower's side. The owner asks `question()` when nothing is on its way, and hands the reply to `take`."""
 
-    def __init__(self, view: MetadataLogView, raft: RaftNode, voters: VoterHistory) -> None:
+    def __init__(
+        self, view: MetadataLogView, raft: RaftNode, voters: VoterHistory, prepare_truncation: PrepareTruncation
+    ) -> None:
+        self._prepare_truncation = prepare_truncation
         self._view = view
         self._voters = voters
         self._log = view.log
@@ -203,7 +217,7 @@ class MetadataFetcher:
                 f"the leader's metadata log diverges from this node's at offset {offset}, "
                 f"below the committed offset {committed}"
             )
-        self._log.truncation.truncate_to(offset)
+        self._log.truncation.truncate_to(offset, self._prepare_truncation(offset))
         if self._voters.truncate(offset):
             self._raft.voters_changed(self._voters.voters, now_ms)
 

@@ -53,6 +53,7 @@ from logctl.engine.broker.metadata.log_replication import (
     MetadataFetchRequest,
     MetadataFetchResponse,
     MetadataLogView,
+    PrepareTruncation,
     answer,
 )
 from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotKeeper
@@ -130,6 +131,7 @@ class MetadataLog:
         clock: Callable[[], int],
         new_uuid: Callable[[], bytes],
         mark_dirty: Callable[[Log], object],
+        prepare_truncation: PrepareTruncation = lambda offset: None,
         wall: WallClock | None = None,
         clean: bool = False,
         voters: tuple[int, ...] = (),
@@ -169,14 +171,13 @@ class MetadataLog:
         """`image` is what the records below this offset amount to."""
         self.voters: VoterHistory = stored.voters
         """The voters, as the log names them."""
-        self._copier = MetadataFetcher(self._view, self.raft, self.voters)
+        self._copier = MetadataFetcher(self._view, self.raft, self.voters, prepare_truncation)
         self._disk, self._log_dir = disk, log_dir
         self.snapshots = SnapshotKeeper(
             disk, self._path, stored.log, options, clock, self._wall, self.notes, stored.bytes_behind_snapshot
         )
         self.clock = clock
-        self._new_uuid = new_uuid
-        self._mark_dirty = mark_dirty
+        self._new_uuid, self._mark_dirty = new_uuid, mark_dirty
         self._working = self.image
         self._waiting: deque[_Waiting] = deque()
         self._postponed_commit: int | None = None
@@ -490,13 +491,16 @@ class MetadataLog:
     def _take_over(self) -> None:
         """What earlier leaders have written and may not be committed yet: decisions build on it, and it is
         committed with the first record of this epoch."""
-        records, end_offset = [record for batch in self._beyond() for record in batch.records], self.log.end_offset
+        records, end_offset = (
+            [record for batch in self.unapplied_batches() for record in batch.records],
+            self.log.end_offset,
+        )
         if records:
             self._working = apply(self._working, records)
             decision = Decision[Any](records, None)
             self._waiting.append(_Waiting(end_offset, self._working, records, decision, lambda _: None, _ignore))
 
-    def _beyond(self, up_to_offset: int | None = None) -> Iterator[MetadataBatch]:
+    def unapplied_batches(self, up_to_offset: int | None = None) -> Iterator[MetadataBatch]:
         """The batches of the log from the applied offset on."""
         offset = self.applied_offset
         end_offset = self.log.end_offset if up_to_offset is None else up_to_offset
@@ -542,7 +546,7 @@ class MetadataLog:
 
     def _apply_log(self, high_watermark: int) -> None:
         """Apply what is committed and was not decided here."""
-        for batch in self._beyond(high_watermark):
+        for batch in self.unapplied_batches(high_watermark):
             if not self._understands(batch.records, batch.controls):
                 return
             before, self.image = self.image, apply(self.image, batch.records)

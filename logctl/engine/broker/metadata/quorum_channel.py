@@ -21,6 +21,9 @@ not wait long for a silent one. A node that does not lead answers a fetch with t
 When another node becomes the leader, requests that wait for the former leader fail at once, and their senders repeat
 them. A suspended leader would hold a heartbeat for longer than the session that its successor grants.
 
+An emptied quorum counts epochs and offsets from the beginning again, so these do not show that its log is another one.
+A node with topics therefore compares the first batch of both logs before it takes any record, and stops if they differ.
+
 Versions are the newest that both ends know.
 """
 
@@ -36,6 +39,7 @@ from logctl.engine.broker.metadata.log_replication import (
     DivergedBelowCommit,
     MetadataFetchRequest,
     MetadataFetchResponse,
+    has_other_origin,
 )
 from logctl.engine.broker.metadata.node_addresses import Addresses
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, SnapshotReading
@@ -43,6 +47,7 @@ from logctl.engine.log.disk import DiskFault
 from logctl.engine.quorum.messages import NO_NODE, BeginEpoch, BeginEpochAnswer, EndEpoch, Envelope, Vote, VoteAnswer
 from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterEndpoint
 from logctl.wire import errors
+from logctl.wire.primitives import uuid_text
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
@@ -59,6 +64,7 @@ _LANES_TO_LEADER: Final = ("controller", "forward")
 _NOTHING_YET: Final = -1
 _SILENCE_MS: Final = 5_000
 _NOT_UNDERSTOOD: Final = (errors.INVALID_VOTER_KEY, errors.INCONSISTENT_VOTER_SET)
+_LOST_METADATA: Final = 'see "Lost metadata" in docs/guides/power-cut.md'
 _DISAGREEMENTS: Final = {
     errors.CLUSTER_AUTHORIZATION_FAILED: (
         "{who} refuses the principal of this node: add that principal to super.users on every node. The log of the "
@@ -140,6 +146,7 @@ class QuorumChannel:
         self._snapshot: _Download | None = None
         self._waiting: list[_Waiting] = []
         self._stopped = False
+        self._is_origin_checked = not metadata.stored_image.topics
         self._next_seed = 0
         self._complained = ""
         self._lost_since_ms = 0
@@ -317,7 +324,17 @@ class QuorumChannel:
             return
         self._learn(response)
         lost = self._metadata.leader_id == NO_NODE
-        if lost or (reply.error and reply.epoch > self._metadata.epoch and reply.leader_id != NO_NODE):
+        is_behind = reply.leader_id != NO_NODE and 0 <= reply.epoch < self._metadata.log.leader_epoch
+        if is_behind:
+            self._complain(
+                f"Node {reply.leader_id} leads the quorum in an older epoch than this node's metadata log has. If "
+                f"that lasts, the controllers have lost metadata: {_LOST_METADATA}"
+            )
+        if (is_behind or not (lost or reply.error or self._is_origin_checked)) and self._has_origin:
+            self._asked = asked
+            request = wire.fetch_request(self._cluster_id, MetadataFetchRequest(NO_NODE, reply.epoch, 0, 0), 0)
+            self._transport.ask(asked[0], "metadata", request, partial(self._compare_origin, asked))
+        elif lost or (reply.error and reply.epoch > self._metadata.epoch and reply.leader_id != NO_NODE):
             self._metadata.leader_reported(reply.leader_id, reply.epoch)
             if self._metadata.leader_id != NO_NODE:
                 self._ask_from_ms = min(self._ask_from_ms, self._clock() + _RETRY_MS)
@@ -328,12 +345,44 @@ class QuorumChannel:
         else:
             self._take(asked[0], reply)
 
+    @property
+    def _has_origin(self) -> bool:
+        """Whether this node's log still has its first batch, and that batch is committed: topics came later."""
+        metadata = self._metadata
+        return not metadata.log.start_offset and bool(metadata.stored_image.topics or metadata.image.topics)
+
+    def _compare_origin(self, asked: tuple[int, int], response: Any) -> None:
+        if self._asked is asked:
+            self._asked = None
+        reply = None if response is None else wire.reply_in(response)
+        if reply is None or reply.error or self._metadata.has_failed:
+            self._ask_from_ms = self._clock() + _LONGEST_RETRY_MS
+            return
+        self._is_origin_checked = True
+        try:
+            if self._has_origin and has_other_origin(self._metadata.log, reply.records):
+                self._refuse_quorum("the quorum has begun a new metadata log under the same cluster id")
+        except DiskFault as fault:
+            self._metadata.on_flush_failed(fault)
+
+    def _refuse_quorum(self, reason: str) -> None:
+        self._stopped = True
+        directories = "".join(
+            f" Controller {voter.node_id} had directory.id={uuid_text(voter.directory_id)}."
+            for voter in self._metadata.raft.voter_set
+            if voter.directory_id != ANY_DIRECTORY
+        )
+        self._on_fatal(
+            f"The controller quorum lacks this node's history: {reason}. This node keeps its partitions and its copy "
+            f"of the metadata log, {self._metadata.log.path}. If a controller's disk was lost or restored, the cluster "
+            f"can be recovered from that copy: {_LOST_METADATA}.{directories}"
+        )
+
     def _take(self, leader: int, reply: MetadataFetchResponse) -> None:
         try:
             self._metadata.take(leader, reply)
         except DivergedBelowCommit as contradiction:
-            self._stopped = True
-            self._log_event("metadata", f"Stopped fetching metadata from the quorum leader: {contradiction}")
+            self._refuse_quorum(str(contradiction))
         except DiskFault as fault:
             self._ask_from_ms = self._clock() + _RETRY_MS
             self._log_event("disk", f"Could not store metadata fetched from the quorum leader: {fault.message}")

@@ -37,6 +37,7 @@ from logctl.engine.log.intact import has_epochs_of, intact_tail
 from logctl.engine.log.log import Log
 from logctl.engine.log.restored_segments import set_aside_bases
 from logctl.engine.log.segment import OpenFiles
+from logctl.engine.log.strays import stray_path
 from logctl.tier.metadata_configs import LEAST_LIMITS
 from logctl.tier.names import METADATA_TOPIC
 
@@ -162,16 +163,16 @@ class LogLoader:
     def outline(self, place: LogPosition, directory: LogDir, *, found: bool) -> Outline | None:
         """Of a log that may wait; None where it must be opened to be known. Raises DiskFault."""
         if not found or not directory.recovery_point(place):
-            return None if directory.start_offset(place) else Outline(0, 0, UNDEFINED)
+            return None if directory.start_offset(place) else Outline(0, 0, UNDEFINED, UNDEFINED)
         bounds = directory.bounds(place)
         path = f"{directory.path_of(place)}/{EPOCHS_FILE}"
         if bounds.high_watermark < bounds.recovery_point or not self._disk.exists(path):
             return None
         try:
-            last_epoch = LeaderEpochs.decode(self._disk.read_file(path)).latest
+            epochs = LeaderEpochs.decode(self._disk.read_file(path))
         except ValueError:
             return None
-        return Outline(bounds.start_offset, bounds.recovery_point, last_epoch)
+        return Outline(bounds.start_offset, bounds.recovery_point, epochs.latest, epochs.at(bounds.recovery_point - 1))
 
     def open(
         self,
@@ -225,7 +226,7 @@ class LogLoader:
 
     def set_aside(self, place: LogPosition, directory: LogDir, why: str) -> None:
         """Rename a log's folder so that it is not taken for one, and write that to the node's log."""
-        target = f"{directory.path}/{place.folder}.{self._new_id().hex()}-stray"
+        target = stray_path(directory.path_of(place), self._new_id())
         try:
             self._disk.rename(directory.path_of(place), target)
         except DiskFault as fault:
@@ -239,7 +240,7 @@ class LogLoader:
         path = directory.path_of(place)
         names = [name for name in self._disk.listdir(path) if DAMAGED.search(name)]
         if names:
-            target = f"{directory.path}/{place.folder}.{self._new_id().hex()}-stray"
+            target = stray_path(directory.path_of(place), self._new_id())
             self._disk.mkdirs(target)
             for name in names:
                 self._disk.rename(f"{path}/{name}", f"{target}/{name}")

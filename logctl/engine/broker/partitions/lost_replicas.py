@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from logctl.engine.broker.partitions.checkpoints import ReplicaLocation
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.controller.election_rules import DIRECTORIES_SINCE
 from logctl.engine.controller.image import (
@@ -44,6 +45,8 @@ class LostReplicas:
         self._node_id = node_id
         self._keys: dict[Key, None] = {}
         self._can_report = False
+        self.incomplete: set[tuple[str, int]] = set()
+        """The logs in which a loss was found, also those that need no report, by topic and partition."""
 
     def begin(self, image: Image) -> None:
         """Losses are reported only if there are other brokers, which could lead instead."""
@@ -53,17 +56,18 @@ class LostReplicas:
         self, place: LogPosition, partition: PartitionRegistration, log_dir: LogDir, directories: Iterable[LogDir]
     ) -> bool:
         """Whether a replica without a folder had something, and might be elected without it."""
-        if not self._matters(partition):
-            return False
         named = partition.directory_of(self._node_id)
         is_elsewhere = named not in _NAMES_NONE and all(one.directory_id != named for one in directories)
-        return is_elsewhere or log_dir.recovery_point(place) > 0 or log_dir.high_watermark(place) > 0
+        had_records = is_elsewhere or log_dir.recovery_point(place) > 0 or log_dir.high_watermark(place) > 0
+        return had_records and self._note_loss(place, partition)
 
     def is_cut(self, place: LogPosition, partition: PartitionRegistration, log_dir: LogDir, end_offset: int) -> bool:
         """Whether a log ends before what its directory has noted as flushed, and might be elected so."""
-        return end_offset < log_dir.recovery_point(place) and self._matters(partition)
+        return end_offset < log_dir.recovery_point(place) and self._note_loss(place, partition)
 
-    def _matters(self, partition: PartitionRegistration) -> bool:
+    def _note_loss(self, place: LogPosition, partition: PartitionRegistration) -> bool:
+        """Remember a loss, and return whether the directory LOST must be reported for it."""
+        self.incomplete.add(place)
         if not self._can_report or len(partition.replicas) < 2:
             return False
         return not self._is_led_by_another(partition) or self._counts(partition)
@@ -75,9 +79,19 @@ class LostReplicas:
     def add(self, key: Key) -> None:
         self._keys[key] = None
 
-    def is_still_one(self, partition: PartitionRegistration) -> bool:
-        """Whether the replica was reported as lost before, and no other leads the partition yet."""
-        return partition.directory_of(self._node_id) == LOST_DIRECTORY and not self._is_led_by_another(partition)
+    def __contains__(self, key: Key) -> bool:
+        return key in self._keys
+
+    def is_still_one(self, location: ReplicaLocation, partition: PartitionRegistration) -> bool:
+        """Return whether the replica was reported as lost before, and no other replica leads the partition yet.
+
+        A folder that was put back since is not lost, so that the operator's election can choose it.
+        """
+        if partition.directory_of(self._node_id) != LOST_DIRECTORY or self._is_led_by_another(partition):
+            return False
+        replica, directory = location
+        has_records = replica.log.written_end > 0 if replica.awake else directory.has_records(location.place)
+        return replica.fenced or not has_records or self._node_id in partition.holders
 
     def end(self, key: Key, partition: PartitionRegistration) -> bool:
         """Whether there is a leader to copy from now."""

@@ -49,6 +49,8 @@ class Outline(NamedTuple):
     start_offset: int
     end_offset: int
     last_epoch: int
+    last_record_epoch: int
+    """Lower than `last_epoch` if this node has led without appending."""
 
 
 class Replica(WatchKey):
@@ -512,10 +514,10 @@ class Replica(WatchKey):
         if self.outline is None:
             self._advance()
 
-    def cut(self, offset: int) -> None:
-        """This log and the leader's part at `offset`. Durable on return. Raises DiskFault."""
+    def cut(self, offset: int, stray: str | None = None) -> None:
+        """Truncate the log durably, as `LogTruncation.truncate_to` does. Raises DiskFault."""
         self._drop_staged()
-        self.log.truncation.truncate_to(offset)
+        self.log.truncation.truncate_to(offset, stray)
         self.high_watermark = min(self.high_watermark, self.log.end_offset)
 
     def begin_anew(self, offset: int, now_ms: int) -> None:

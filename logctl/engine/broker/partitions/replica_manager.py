@@ -358,7 +358,7 @@ class ReplicaManager:
         replica, directory = location
         self._by_id[replica.topic_id, replica.partition] = replica
         directory.held += 1
-        if self.losses.is_still_one(partition):
+        if self.losses.is_still_one(location, partition):
             self.losses.add((replica.topic_id, replica.partition))
         elif partition.directory_of(self._node_id) != directory.directory_id:
             self.unreported[replica.topic_id, replica.partition] = directory.directory_id

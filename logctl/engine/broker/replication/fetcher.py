@@ -9,7 +9,7 @@ histories may part. The leader's answer for a partition is one of
 
 - records: they are staged, written at the end of the tick, flushed with all others;
 - a parting: the log is cut to where both histories agree, never further than this log's own end of that epoch
-  (KIP-101, KIP-279, KIP-595), and asked again;
+  (KIP-101, KIP-279, KIP-595), and asked again. `divergence.py` keeps what may have been committed;
 - an offset out of range: the leader's log begins later; this one begins anew there;
 - an offset that has moved to tiered storage: the log begins anew behind a remote segment
   (`tiering/follower_restart.py`), and the partition pauses as after an error;
@@ -102,6 +102,7 @@ class FetcherContext(Protocol):
     def broker_epoch(self) -> int: ...
     def ask(self, node_id: int, request: Message, done: Done) -> None: ...
     def idle_wait_ms(self, leader_id: int) -> int: ...
+    def truncate(self, replica: Replica, offset: int) -> None: ...
     def after_cuts(self, cut: Iterable[Replica]) -> None: ...
     def begins_later(self, replica: Replica) -> None: ...
     def moved_to_tier(self, replica: Replica, start_offset: int) -> None: ...
@@ -138,7 +139,7 @@ class PartitionFetchState:
         replica = self.replica
         outline = replica.outline
         if outline is not None:
-            start_offset, end_offset, last_epoch = outline
+            start_offset, end_offset, last_epoch, _ = outline
             return FetchPosition(
                 replica.leader_epoch, end_offset, last_epoch, start_offset, replica.leader_high_watermark
             )
@@ -479,19 +480,9 @@ class Fetcher:
         own_end = log.end_offset_for_epoch(parting.epoch)[1]
         offset = min(parting.end_offset, own_end) if own_end >= 0 else parting.end_offset
         end = log.end_offset
-        if offset < replica.high_watermark:
-            self._node.log_event(
-                f"{replica.topic}-{replica.partition} is truncated to offset {offset}, below the high watermark "
-                f"{replica.high_watermark}: leader {self.leader_id} lacks acknowledged records (an unclean election, "
-                "or a bug)"
-            )
-        replica.cut(offset)
+        self._node.truncate(replica, offset)
         if offset < end:
             self._cut.append(replica)
-            name = f"{replica.topic}-{replica.partition}"
-            self._node.log_event(
-                f"{name} is truncated from offset {end} to {offset}, where the log of leader {self.leader_id} diverges"
-            )
 
     def _restart_at(self, replica: Replica, offset: int, now_ms: int, reason: str = "") -> None:
         replica.begin_anew(offset, now_ms)

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.metadata.quorum_channel import Done, Transport
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
+    from logctl.engine.broker.replication.divergence import DivergedLogs
     from logctl.engine.broker.replication.followers import Followers
     from logctl.engine.broker.replication.throttles import ReplicationQuotas, Throttle
     from logctl.engine.controller.image import Image
@@ -64,6 +65,7 @@ class ReplicationContext(Protocol):
     """What is asked of the broker."""
 
     node_id: int
+    diverged_logs: DivergedLogs
 
     @property
     def image(self) -> Image: ...
@@ -135,6 +137,9 @@ class IsrManager:
     @property
     def throttle(self) -> Throttle:
         return self._context.throttles.follower
+
+    def truncate(self, replica: Replica, offset: int) -> None:
+        self._context.diverged_logs.truncate(replica, offset)
 
     def after_cuts(self, cut: Iterable[Replica]) -> None:
         cut = list(cut)

@@ -1,0 +1,57 @@
+"""Truncates a follower's log where it diverges from the leader's, and keeps the records that may have been committed.
+
+A follower's high watermark lags, after a crash by up to one checkpoint interval, so records above it can be committed
+too. They are discarded only if the next leader epoch followed theirs directly: an in-sync replica took over then, and
+had every committed record. Every other election passes through an epoch without a leader.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from logctl.engine.controller.leader_election import RECOVERING
+from logctl.engine.log.strays import Truncation, stray_path
+
+if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.replica import Replica
+    from logctl.engine.controller.image import Image
+
+
+class DivergedLogs:
+    """`note_elections` listens to the metadata log from the node's start on. `new_id` returns sixteen fresh bytes."""
+
+    def __init__(self, new_id: Callable[[], bytes], log_event: Callable[[str, str], None]) -> None:
+        self._new_id = new_id
+        self._log_event = log_event
+        self._unclean_epochs: dict[tuple[bytes, int], int] = {}
+        """The leader epoch of the last unclean election, by topic id and partition."""
+
+    def note_elections(self, old: Image, new: Image, records: list[Any] | None) -> None:
+        """Remember the unclean elections among these records; the image shows them only for a moment."""
+        for record in records or ():
+            is_unclean = getattr(record, "leader_recovery_state", None) == RECOVERING
+            if is_unclean and (topic := new.topic_by_id(record.topic_id)):
+                number = record.partition_id
+                self._unclean_epochs[topic.topic_id, number] = topic.partitions[number].leader_epoch
+
+    def truncate(self, replica: Replica, offset: int) -> None:
+        """Truncate a follower's log to this offset, and write that to the node's log. Raises DiskFault."""
+        log = replica.log
+        end_offset, first_offset = log.written_end, max(offset, log.local_start_offset)
+        epoch = log.epoch_at(first_offset)
+        was_unclean = self._unclean_epochs.get((replica.topic_id, replica.partition), -1) > epoch
+        is_loss = first_offset < replica.high_watermark or was_unclean
+        message = (
+            f"{log.name} is truncated from offset {end_offset} to {offset}, where the log of leader "
+            f"{replica.leader_id} diverges"
+        )
+        stray = None
+        if first_offset < end_offset and (is_loss or replica.leader_epoch != epoch + 1):
+            stray = stray_path(log.path, self._new_id())
+            log.truncation.prepare_stray(stray, Truncation(first_offset, end_offset, is_loss))
+            which = "The leader lacks acknowledged records, which" if is_loss else "The removed records"
+            message += f". {which} are kept in {stray}"
+        replica.cut(offset, stray)
+        if offset < end_offset:
+            self._log_event("replication", message)
