@@ -1,7 +1,7 @@
 """Run one seed and print its trace as it happens: `python -m logctl.engine.simulation --seed N`, one node with
 `--events M`, several with `--nodes 3 --minutes 10`. `--storage` runs compaction, retention and moves instead, and
 `--transactions` adds transactions to those. `--tiering` runs tiered storage, `--shares` share groups and a streams
-group. Processor time goes to stderr."""
+group, and `--power-cut` an outage of all three nodes. Processor time goes to stderr."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import traceback
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.power_cuts import PowerCutSimulation
 from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.engine.simulation.storage import StorageSimulation
@@ -37,8 +38,7 @@ def new_world(
     return SingleNodeSimulation(seed) if nodes == 1 else SimulatedCluster(seed, nodes)
 
 
-def main(arguments: list[str] | None = None) -> int:
-    """The exit code: 0 when every invariant held, else 1."""
+def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m logctl.engine.simulation", description=__doc__)
     parser.add_argument("--seed", type=int, required=True, help="random seed; the same seed repeats a simulation")
     parser.add_argument(
@@ -69,9 +69,23 @@ def main(arguments: list[str] | None = None) -> int:
         action="store_true",
         help="test share and streams groups on simulated nodes (implies --transactions)",
     )
+    parser.add_argument(
+        "--power-cut",
+        action="store_true",
+        help="stop three simulated nodes at once, and return them intact, empty or from an old copy",
+    )
     parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the simulation trace")
+    return parser
+
+
+def main(arguments: list[str] | None = None) -> int:
+    """Run the simulation, and return the exit code: 0 when every invariant held, else 1."""
+    parser = _parser()
     given = parser.parse_args(arguments)
-    world = new_world(given.seed, given.nodes, **{name: getattr(given, name) for name in WORKLOADS})
+    workloads = {name: getattr(given, name) for name in WORKLOADS}
+    if given.power_cut and (any(workloads.values()) or given.nodes not in (1, 3) or given.minutes != MINUTES):
+        parser.error("--power-cut has three nodes, and its own workload and length")
+    world = PowerCutSimulation(given.seed) if given.power_cut else new_world(given.seed, given.nodes, **workloads)
     begun_s = time.process_time()
     if not given.last:
         print(*world.trace.lines, sep="\n")

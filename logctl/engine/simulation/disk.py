@@ -200,6 +200,14 @@ class SimulatedDisk:
                 survivor._put_safe(path, _DIRECTORY if inode is _DIRECTORY else self._survivor(inode, leniency))
         return survivor
 
+    def copy(self) -> SimulatedDisk:
+        """Return a new disk with the files as processes read them now, as a backup does."""
+        copy = SimulatedDisk(self.random, self.capacity_bytes)
+        for path, inode in self._names.items():
+            file = _Inode(bytearray(inode.seen), bytes(inode.seen), [], inode.modified_ms)
+            copy._put_safe(path, _DIRECTORY if inode is _DIRECTORY else file)
+        return copy
+
     def kill(self) -> SimulatedDisk:
         """The disk after the end of the process alone: nothing is lost, and what was not synced still is not."""
         self.heal()

@@ -297,6 +297,13 @@ class Machine:
         self._live = {}
         self._note("loses", " ".join(folders))
 
+    def replace_disk(self, copy: SimulatedDisk | None) -> None:
+        """Give the stopped machine an earlier copy of its disk, or with None a newly formatted disk."""
+        self._note("new disk", "an earlier copy" if copy else "empty")
+        self.disk, self._live = copy or SimulatedDisk(self.disk.random), {}
+        if copy is None:
+            self._format()
+
     def _state(self, node: SimulatedNode, *, groups: bool) -> dict[str, Any]:
         """What the next start must recover, where that is known."""
         try:
