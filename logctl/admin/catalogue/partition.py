@@ -160,7 +160,8 @@ def elect(
 ) -> Operation | Unresolved:
     """Run a preferred or unclean leader election for partitions.
 
-    An unclean election loses acknowledged records, so it needs confirmation or -y. Replaces kafka-leader-election.
+    An unclean election can lose acknowledged records, so it needs confirmation or -y. logctl's nodes elect the longest
+    running replica, and the preview gives the offset at which its log ends. Replaces kafka-leader-election.
     """
     from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.elections import Elect, ElectionType, read_places

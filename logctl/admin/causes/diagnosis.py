@@ -6,6 +6,7 @@ from logctl.admin.causes import findings
 from logctl.admin.causes.balance import balance_causes
 from logctl.admin.causes.brokers import broker_causes, down_brokers, quorum_causes
 from logctl.admin.causes.disks import disk_causes
+from logctl.admin.causes.elections import election_causes
 from logctl.admin.causes.emergency_limits import emergency_limit_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
@@ -24,6 +25,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *findings.permission_causes(unexplained),
         *broker_causes(evidence, down, unexplained),
         *quorum_causes(evidence, unexplained),
+        *election_causes(evidence, unexplained),
         *disk_causes(evidence, unexplained),
         *transaction_causes(evidence, unexplained),
         *group_causes(evidence),

@@ -32,8 +32,17 @@ _TITLES: Final = {
     "mixed-builds": "Nodes run different builds",
     "offline-log-dirs": "A log directory accepts no writes",
     "rack-spread": "Replicas use fewer racks than possible",
+    "stray-folders": "An election has lost acknowledged records",
     "stuck-moves": "A reassignment is stuck",
 }
+_LATE: Final = (
+    "a broker that has just started catches up by itself; "
+    "if replicas stay out of sync, check their broker's log, disk and network"
+)
+_NO_LEADER: Final = (
+    "no replica catches up without a leader: restore the last in-sync replica, or accept lost records with "
+    "`logctl partition elect --unclean --all`"
+)
 _FEW: Final = 4
 _REPLICATION: Final = ("offline-partitions", "under-min-isr", "under-replicated", "at-min-isr")
 
@@ -182,15 +191,14 @@ def _replication(view: ClusterView, found: Sequence[HealthFinding]) -> Cause:
     worst = next(checks[check] for check in _REPLICATION if check in checks)
     partitions = (entry for topic in view.topics.values() for entry in topic.partitions)
     lagging = {broker for entry in partitions for broker in missing(entry)} & view.brokers.keys()
-    flag = "--offline" if worst[0].check == "offline-partitions" else "--under-replicated"
+    flag, hint = ("--offline", _NO_LEADER) if worst[0].check == "offline-partitions" else ("--under-replicated", _LATE)
     return cause(
         "other",
         severity_of(found),
         "cluster",
         partitions_text(worst),
         (f"replicas on {brokers_text(lagging)} are out of sync: " if lagging else "") + topics_text(worst),
-        hint="a broker that has just started catches up by itself; "
-        "if replicas stay out of sync, check their broker's log, disk and network",
+        hint=hint,
         effects=map(finding_text, found) if len(found) <= _FEW else effects_of(found),
         remedies=[read_remedy("list the partitions", ["partition", "list", flag])],
         variant="replication",

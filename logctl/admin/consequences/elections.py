@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partitions
 from logctl.admin.topics.elections import loss_sentence
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.storage import describe_damage
+
+_NAMED_MAX: Final = 10
 
 
 @notes_only
@@ -50,10 +55,32 @@ def of_unclean_elections(plan: Plan, session: Session) -> Iterator[Consequence]:
         for name, topic in topics.items()
         for partition in topic.partitions
         if (name, partition.number) in wanted
-        for broker in partition.isr or partition.elr or set(partition.replicas) - metadata.brokers.keys()
+        for broker in {*partition.isr, *(partition.elr or ())} - metadata.brokers.keys() or partition.replicas
     }
     stopped = sorted(complete - metadata.brokers.keys())
     brokers = f"{'broker' if len(stopped) == 1 else 'brokers'} {listed(stopped, 10)}"
     advice = f"to keep the records, start {brokers} instead" if stopped else ""
     partitions = list(map(place_text, places))
     yield warning("unclean-election", loss_sentence(places), advice, partitions=partitions, stopped_brokers=stopped)
+    if session.cluster.offers("DescribeDamage"):
+        addresses = {broker: session.cluster.address(broker) for broker in metadata.brokers}
+        responses = describe_damage(session.cluster, addresses, session.deadline).answers
+        compared = leaderless_partitions(responses, topics)
+        yield from _losses([partition for partition in compared if (partition.topic, partition.number) in wanted])
+
+
+def _losses(partitions: list[LeaderlessPartition]) -> Iterator[Consequence]:
+    """Yield the new leader of each partition, and the offset from which records would be lost."""
+    for partition in partitions[:_NAMED_MAX]:
+        text = f"{partition.sentence}; records from that offset on are lost, if there were any"
+        yield note(
+            "longest-replica",
+            text,
+            partition=partition.place,
+            broker=partition.longest,
+            end_offset=partition.end_offset,
+        )
+    if others := partitions[_NAMED_MAX:]:
+        ends = {partition.place: partition.end_offset for partition in others}
+        text = f"the longest running replica also leads {counted(len(others), 'more partition')}"
+        yield note("longest-replicas", text, end_offsets=ends)

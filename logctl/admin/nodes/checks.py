@@ -62,6 +62,7 @@ CHECKS: Final[dict[str, Check]] = {
     "rack-spread": Check(("topics",), partition_checks.rack_spread, ("moves", "log_dirs")),
     "differing-settings": Check(("settings",), broker_checks.differing_settings),
     "damaged-logs": Check(("damage",), broker_checks.damaged_logs, ("topics", "log_dirs")),
+    "stray-folders": Check(("damage",), partition_checks.stray_folders, ("topics", "log_dirs")),
     "mixed-builds": Check(("builds",), build_checks.mixed_builds, ("quorum", "fenced")),
 }
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partitions
 from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.storage import describe_damage
@@ -142,12 +143,25 @@ class LogDirFault(NamedTuple):
         return f"{remedy}; the node then goes on without a restart"
 
 
+class Stray(NamedTuple):
+    """A stray folder: the records from `offset` up to `end_offset` that a truncation has removed, or with -1 a whole
+    log. `is_loss`: there is evidence that committed records are among them."""
+
+    broker: int
+    path: str
+    offset: int = -1
+    end_offset: int = -1
+    is_loss: bool = False
+
+
 class StorageFaults(NamedTuple):
     """`running_fenced`: the fenced brokers that have answered."""
 
     damage: tuple[LogDamage, ...] = ()
     log_dirs: tuple[LogDirFault, ...] = ()
     running_fenced: frozenset[int] = frozenset()
+    leaderless: tuple[LeaderlessPartition, ...] = ()
+    strays: tuple[Stray, ...] = ()
 
 
 def read_storage_faults(
@@ -179,7 +193,13 @@ def read_storage_faults(
     for error in gathered.missing.values():
         if not found and not log_dirs and not isinstance(error, NotOffered):
             raise error
-    return StorageFaults(with_intact_copies(found, topics), log_dirs, frozenset(running))
+    strays = tuple(
+        Stray(broker, stray.path, stray.offset, stray.end_offset, stray.is_loss)
+        for broker, response in sorted(gathered.answers.items())
+        for stray in response.strays
+    )
+    leaderless = tuple(leaderless_partitions(gathered.answers, topics))
+    return StorageFaults(with_intact_copies(found, topics), log_dirs, frozenset(running), leaderless, strays)
 
 
 def with_intact_copies(found: Sequence[LogDamage], topics: Mapping[str, Topic]) -> tuple[LogDamage, ...]:

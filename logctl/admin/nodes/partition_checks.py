@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from typing import Final
 
 from logctl.admin.changes.snapshot import Partition
 from logctl.admin.nodes.findings import (
@@ -14,13 +15,35 @@ from logctl.admin.nodes.findings import (
 )
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.nodes.rack_spread import crowded_partitions
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
+
+_SET_ASIDE: Final = "a log that was damaged, or that the cluster no longer assigns to this broker"
+_UNCONFIRMED: Final = "records that the leader lacks (unacknowledged, unless another node lost data or was restored)"
 
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     hint = "start the brokers of the offline partitions; run `logctl partition list --offline` to find them"
     yield from _by_topic(view, lambda _, one: one.leader is None, FindingSeverity.CRITICAL, "without a leader", hint)
+
+
+def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Yield a warning for each loss of records, and for each broker a note about its other stray folders."""
+    hint = "recover the records that you need (docs/guides/power-cut.md); removing the folder ends this finding"
+    others: dict[tuple[int, str], list[str]] = {}
+    for stray in view.storage_faults.strays:
+        if stray.is_loss:
+            partition = stray.path.rpartition("/")[2].rpartition(".")[0]
+            sentence = (
+                f"a leader was elected without the records at offsets {stray.offset} to {stray.end_offset - 1}; "
+                f"they are kept in {stray.path}"
+            )
+            yield finding_of(FindingSeverity.WARNING, f"partition {partition} on broker {stray.broker}", sentence, hint)
+        else:
+            others.setdefault((stray.broker, _SET_ASIDE if stray.offset < 0 else _UNCONFIRMED), []).append(stray.path)
+    for (broker, content), paths in others.items():
+        sentence = f"{counted(len(paths), 'stray folder')} with {content}: {listed(paths, 3)}"
+        yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
 
 
 def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

@@ -140,7 +140,7 @@ class Elect(NamedTuple):
 
     def _step(self, places: list[TopicPartition]) -> Step:
         unclean = self.kind is ElectionType.UNCLEAN
-        change = "any live replica the leader" if unclean else "the preferred replica the leader"
+        change = "a live replica the leader" if unclean else "the preferred replica the leader"
         sentence = f"make {change} of {_listed(places)}" + (
             ", losing the records that the new leader lacks" if unclean else ""
         )

@@ -9,7 +9,7 @@ import pytest
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, judge
-from logctl.admin.nodes.damage import LogDamage, StorageFaults
+from logctl.admin.nodes.damage import LogDamage, StorageFaults, Stray
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
 from logctl.admin.nodes.open_listeners import open_listeners
@@ -315,6 +315,20 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "critical",
         "partition orders-0 on broker 2",
         "offset 41",
+    ),
+    (
+        "stray-folders",
+        changed(storage_faults=StorageFaults(strays=(Stray(2, "/d/a.b-0.1f-stray", 5, 9, is_loss=True),))),
+        "warning",
+        "partition a.b-0 on broker 2",
+        "5 to 8",
+    ),
+    (
+        "stray-folders",
+        changed(storage_faults=StorageFaults(strays=(Stray(2, "/d/orders-0.1f-stray"),))),
+        "info",
+        "broker 2",
+        "/d/orders-0.1f-stray",
     ),
     (
         "uncompacted-logs",
