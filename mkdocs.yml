@@ -47,6 +47,7 @@ nav:
           - guides/containers.md
           - guides/security.md
           - guides/monitoring.md
+          - guides/power-cut.md
           - guides/upgrading.md
           - guides/apache-kafka.md
           - guides/tiered-storage.md
