@@ -73,7 +73,7 @@ def test_an_unclean_election_warns_of_lost_records() -> None:
     assert plan.risk is Risk.DESTRUCTIVE
     assert (
         plan.steps[0].sentence
-        == "make any live replica the leader of partition a:3, losing the records that the new leader lacks"
+        == "make a live replica the leader of partition a:3, losing the records that the new leader lacks"
     )
     assert "can be lost permanently" in plan.warnings[0]
     assert (plan.changes[0].before, plan.changes[0].after) == ({"has_leader": False}, {"has_leader": True})
