@@ -23,8 +23,7 @@ _CLOCK_SKEW_MS: Final = 60_000
 def span_ms(text: str) -> float | None:
     """'7d', '30 days' or '1d 12h' in milliseconds; None unless the text is a duration with units.
 
-    Units may have any case, except 'M': a month that is read as a minute would trim nearly a whole topic. Callers that
-    accept 'M' for minutes pass the text in lower case.
+    Units may have any case, except 'M': a month that is read as a minute would delete nearly a whole topic.
     """
     if not re.fullmatch(f"(?:{_TERM})+", text.strip()):
         return None

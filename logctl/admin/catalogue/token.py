@@ -127,7 +127,7 @@ def _period_ms(text: str | None) -> int:
 
     if text is None:
         return UNSET_MS
-    period_ms = span_ms(text.lower())
+    period_ms = span_ms(text)
     if period_ms is None or not 1 <= period_ms < _LONGEST_MS:
         problem = "is not a duration" if period_ms is None else f"is too {'short' if period_ms < 1 else 'long'}"
         raise UsageError(f"the delegation token period {text!r} {problem}", "write a duration such as 30m, 12h or 7d")

@@ -10,6 +10,7 @@ from typing import Any, Final
 from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.listings.cells import place_cell
+from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
 from logctl.admin.wording import counted
 from logctl.local.node_engines import ENGINE_NAMES
@@ -125,9 +126,15 @@ def _described(event: Verified) -> str:
     configs = seen.get("configs", {})
     named = configs if change.before is None else (change.after or {}).get("configs", {})
     fallback = unset_value_term(change.resource.kind)
-    said += [f"{key}={configs[key]}" if key in configs else f"{key} back to its {fallback}" for key in named]
+    said += [_setting(key, configs[key]) if key in configs else f"{key} back to its {fallback}" for key in named]
     said += _offsets_and_limits(change.after or {})
     return f"{verb} {change.resource}" + (f": {', '.join(said)}" if said else "")
+
+
+def _setting(name: str, value: object) -> str:
+    """Return 'retention.ms=604800000 (7 d)': the exact value, and the value as a preview shows it."""
+    readable = readable_value(name, str(value))
+    return f"{name}={value} ({readable})" if readable else f"{name}={value}"
 
 
 def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:

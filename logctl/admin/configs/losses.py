@@ -17,6 +17,8 @@ from logctl.tier.names import TOPIC_SWITCH
 
 SHORT_RETENTION_MS: Final = 3_600_000
 """Below this retention.ms, a short outage of a consumer loses records."""
+_SUSPECT_BELOW: Final = {"retention.ms": SHORT_RETENTION_MS, "retention.bytes": 1024}
+"""Lower limits are often a wrong or forgotten unit."""
 _UNLIMITED: Final = float("inf")
 _LIMITS: Final = ("retention.ms", "retention.bytes")
 _POLICY: Final = "cleanup.policy"
@@ -135,6 +137,17 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
             f"switching {TOPIC_SWITCH} off permanently deletes the records of {entity} that are only in remote storage"
         )
     return found
+
+
+def short_retention_warnings(topic: str, configs: Mapping[str, str]) -> list[str]:
+    """Return a warning if a new topic with these settings deletes its records very soon."""
+    low = {name: int(configs[name]) for name, least in _SUSPECT_BELOW.items() if _limit(configs.get(name, "")) < least}
+    if not low or "delete" not in configs.get(_POLICY, "delete"):
+        return []
+    return [
+        f"topic {topic} deletes records {future_loss_text(low)}, whether or not they were read; "
+        f"check the unit of {' and '.join(low)}"
+    ]
 
 
 def future_loss_text(limits: Mapping[str, int]) -> str:

@@ -11,6 +11,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
 from logctl.admin.configs.local_size import local_size_warnings
+from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.topics import TopicSelection, no_match
@@ -203,6 +204,7 @@ class CreateTopic(NamedTuple):
     def _warnings(self, snapshot: Snapshot) -> Iterator[str]:
         if "." in self.name and "_" in self.name:
             yield "a topic name with both '.' and '_' can collide with another topic in metric names"
+        yield from short_retention_warnings(self.name, self.configs)
         defaults = {one.name.removeprefix("log."): one.value for one in settings_known(snapshot, OF_BROKERS)}
         yield from local_size_warnings(self.name, {**defaults, **self.configs})
 

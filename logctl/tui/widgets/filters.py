@@ -112,7 +112,7 @@ _COMPARISONS: Final[dict[str, Callable[[float, float], bool]]] = {
 
 
 def _number(text: str) -> float:
-    duration_ms = span_ms(text.removeprefix("-").lower())
+    duration_ms = span_ms(text.removeprefix("-"))
     if duration_ms is not None:
         return -duration_ms if text.startswith("-") else duration_ms
     found = _NUMBER.fullmatch(text)

@@ -133,7 +133,7 @@ def test_a_setting_is_put_back_to_what_it_was(shell: Shell, name: str) -> None:
     shell("config", "set", "--topic", name, "retention.ms=2000", "segment.ms=3000")
     assert "add -y to confirm" in shell("audit", "undo", "last", code=5).err, "a lower retention deletes records"
     undone = shell("audit", "undo", "last", "-y", env={})
-    assert f"changed topic {name}: retention.ms=1000, segment.ms back to its default" in undone.err
+    assert f"changed topic {name}: retention.ms=1000 (1.0 s), segment.ms back to its default" in undone.err
     assert (shell.setting(name, "retention.ms"), shell.setting(name, "segment.ms")) == ("1000", None)
     assert shell.states() == ["done", "undone", "done"]
     again = shell("audit", "undo", shell.json("audit", "list")["plans"][1]["name"], code=5)

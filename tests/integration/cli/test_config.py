@@ -18,7 +18,7 @@ def test_a_setting_is_set_shown_and_put_back(logctl: Logctl, topic: str) -> None
         0,
         "",
         f"warning: a lower retention.ms permanently deletes records of topic {topic} beyond the new limit\n"
-        f"changed topic {topic}: retention.ms=60000, segment.ms=7000\n",
+        f"changed topic {topic}: retention.ms=60000 (1 min), segment.ms=7000 (7.0 s)\n",
     )
     listed = logctl("config", "list", "--topic", topic)
     assert [line.split() for line in listed.out.splitlines()] == [
@@ -72,7 +72,7 @@ def test_a_broker_s_setting_comes_before_that_of_all_brokers(own_node: Logctl) -
     logctl = own_node
     assert logctl("config", "set", "--broker-defaults", "log.retention.ms=7000", "-y").err == (
         "warning: a lower log.retention.ms permanently deletes records of all brokers beyond the new limit\n"
-        "changed all brokers: log.retention.ms=7000\n"
+        "changed all brokers: log.retention.ms=7000 (7.0 s)\n"
     )
     assert logctl("config", "get", "--broker", "1", "log.retention.ms").out == "7000\n"
     assert logctl("config", "set", "--broker", "1", "log.retention.ms=8000", "-y").code == 0

@@ -17,7 +17,12 @@ def test_a_topic_is_created_and_reported(logctl: Logctl, name: str) -> None:
     done = logctl(
         "topic", "create", name, "--partitions", "3", "--replication-factor", "1", "--config", "retention.ms=60000"
     )
-    assert done == (0, "", f"created topic {name}: partitions 3, replication factor 1, retention.ms=60000\n")
+    assert (done.code, done.out) == (0, "")
+    assert done.err.splitlines() == [
+        f"warning: topic {name} deletes records after 1 min, whether or not they were read; "
+        "check the unit of retention.ms",
+        f"created topic {name}: partitions 3, replication factor 1, retention.ms=60000 (1 min)",
+    ]
 
 
 def test_the_clusters_defaults_are_used_for_missing_options(logctl: Logctl, name: str) -> None:
@@ -51,9 +56,12 @@ def test_a_dry_run_shows_the_plan_and_creates_nothing(logctl: Logctl, name: str)
     assert done == (
         3,
         f"create topic {name}    can be undone\n\n"
+        f"  ! topic {name} deletes records after 5 ms, whether or not they were read; check the unit of retention.ms\n"
         f"    new topic {name}: 2 partitions, 1 replica, keeps records for 5 ms\n\n"
         f"create topic {name} with 2 partitions and the default replication factor\n\n"
         "SETTING       NEW\nretention.ms  5\n",
+        f"warning: topic {name} deletes records after 5 ms, whether or not they were read; "
+        "check the unit of retention.ms\n"
         "nothing was changed: this was a dry run\n",
     )
     plan = json.loads(logctl("topic", "create", name, "--dry-run", "-o", "json").out)

@@ -8,6 +8,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from logctl.admin.catalogue.token import _period_ms
+from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.topics import delete_records
 from logctl.client.positions import parse_time_ms
 from logctl.common.amounts import plain_setting
@@ -68,11 +70,30 @@ def test_every_number_needs_a_unit_of_time(text):
     assert span_ms(text) is None
 
 
-def test_a_capital_m_means_minutes_in_settings_and_filters_but_trims_nothing():
-    assert plain_setting("retention.ms", "1M") == "60000"
-    assert filter_equals("-1M", -60_000)
+@pytest.mark.parametrize("text", ["6M", "1h6M", "6M1d"])
+def test_a_capital_m_is_refused_everywhere(text):
+    for read in (parse_duration_s, trim_age_ms, _period_ms, lambda text: filter_equals(text, 0)):
+        with pytest.raises(UsageError):
+            read(text)
     with pytest.raises(UsageError):
-        trim_age_ms("1M")
+        parse_time_ms(f"{text} ago")
+    with pytest.raises(UsageError) as refused:
+        plain_setting("retention.ms", text)
+    assert "minutes or months" in refused.value.hint
+
+
+@pytest.mark.parametrize(
+    ("configs", "expected"),
+    [
+        ({"retention.ms": "7"}, ["after 7 ms"]),
+        ({"retention.bytes": "0"}, ["beyond 0 B"]),
+        ({"retention.ms": "3600000", "retention.bytes": "-1"}, []),
+        ({"retention.ms": "7", "cleanup.policy": "compact"}, []),
+        ({"retention.ms": "soon"}, []),
+    ],
+)
+def test_a_retention_that_suggests_a_wrong_unit_gets_a_warning(configs, expected):
+    assert all(words in text for words, text in zip(expected, short_retention_warnings("t", configs), strict=True))
 
 
 def test_trim_accepts_ages_from_zero_and_stops_at_1970():
