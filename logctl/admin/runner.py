@@ -25,7 +25,7 @@ from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_o
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import refuse_empty_variables
+from logctl.admin.contexts.target import is_read_only_shell, refuse_empty_variables
 from logctl.admin.plugins import service_commands
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -253,7 +253,7 @@ def facts(level: str, context: str | None, expected_cluster_id: str | None, answ
         yes=answer.yes,
         confirmed=answer.name,
         interactive=answer.can_ask,
-        read_only=os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"),
+        read_only=is_read_only_shell(),
         expected_cluster_id=expected_cluster_id,
     )
 

@@ -11,17 +11,15 @@ import math
 import selectors
 import time
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.client.call import Call, Traffic
+from logctl.client.cluster_identity import ExpectedCluster, OtherCluster
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Link, State
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
 from logctl.wire.schema import Message, Versions
-
-if TYPE_CHECKING:
-    from logctl.client.cluster_identity import ExpectedCluster
 
 _NEXT_ADDRESS_AFTER_S: Final = 1.0
 """How long connecting may take before the next broker is tried as well."""
@@ -70,7 +68,7 @@ class Client:
         self._traffic = Traffic()
         self.on_throttle: Callable[[Address, float], None] = lambda address, wait_s: None
         """Called when a request has to wait because of a quota, with the broker and the time."""
-        self.expected_cluster: ExpectedCluster | None = None
+        self.expected_cluster = ExpectedCluster()
         """Holds for the connections that are opened after it is set."""
         self.find_fallback: Callable[[], Mapping[Address, ExpectedCluster]] = dict
         """Called once no bootstrap address answers; returns further addresses, each with the cluster it must serve."""
@@ -204,7 +202,7 @@ class Client:
         if not call.done:
             assert call.link is not None
             call.link.give_up(deadline.limit)
-        if call.sent and isinstance(call.error, Unreachable):
+        if call.sent and isinstance(call.error, Unreachable) and not isinstance(call.error, OtherCluster):
             raise Lost(f"{call.error.message} after the {call.name} request was sent", call.error.hint)
         return call.result()
 
@@ -222,13 +220,15 @@ class Client:
         tried: list[Link] = []
         for address in addresses or self._entrances():
             link = self._link(address)
+            if len(addresses or self.bootstrap) > 1 or address in self.fallback:
+                link.require_identity()  # an address of another cluster must not be chosen over the others
             tried.append(link)
             self._drive(lambda: _settled(tried), deadline.at_most(_patience_s(link, _NEXT_ADDRESS_AFTER_S)))
             if _ready(tried) or _turned_away(tried):
                 break
         self._drive(lambda: _settled(tried), deadline)
         for link in tried:
-            if link.state is State.READY:
+            if link.is_usable:
                 return link.address
         raise _no_answer(tried, self.fallback, deadline)
 
@@ -251,7 +251,7 @@ class Client:
         if link is not None and link.state is State.READY and not link.busy:
             link.notice_end()
         if link is None or link.state is State.CLOSED:
-            expected = self.expected_cluster or self.fallback.get(address)
+            expected = [cluster for cluster in (self.fallback.get(address), self.expected_cluster) if cluster]
             before, link = link, Link(address, self._client_id, self._access, self._traffic, expected)
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
@@ -298,7 +298,7 @@ class Client:
 
 
 def keeping_to(expected: ExpectedCluster, new_client: Callable[[], Client]) -> Callable[[], Client]:
-    """As `new_client`, but the clients send no call to another cluster."""
+    """As `new_client`, but the clients expect this cluster."""
 
     def new_checking_client() -> Client:
         client = new_client()
@@ -346,7 +346,7 @@ def _patience_s(link: Link, usual_s: float) -> float:
 
 
 def _ready(links: list[Link]) -> bool:
-    return any(link.state is State.READY for link in links)
+    return any(link.is_usable for link in links)
 
 
 def _turned_away(links: list[Link]) -> LogctlError | None:

@@ -7,12 +7,12 @@ What is sent and received is up to `ClientConversation` (wire/connection); a lin
 Nothing here blocks: `Client` watches the sockets of all links and calls `advance` on those that are ready, so that many
 brokers are asked at once and a silent one costs only its own answer.
 
-    RESTING -> CONNECTING -> SECURING -> NEGOTIATING -> AUTHENTICATING -> IDENTIFYING -> READY -> CLOSED
+    RESTING -> CONNECTING -> SECURING -> NEGOTIATING -> AUTHENTICATING -> READY -> CLOSED
 
 SECURING is the handshake of TLS (security/channel) and AUTHENTICATING the login with SASL (security/sasl/exchange),
 where the cluster's listeners require them. A login may hold for a while only (KIP-368): the link goes back to
-AUTHENTICATING in time, behind the calls that were sent and before those that were not. IDENTIFYING asks for the
-cluster's id, if the client expects a certain cluster (cluster_identity.py).
+AUTHENTICATING in time, behind the calls that were sent and before those that were not. A READY link sends no
+change until the broker has reported the expected cluster id (cluster_identity.py).
 
 A call that is not answered in time takes the link with it (`give_up`): Kafka answers in order, so whatever is asked
 after it on the same connection would wait behind an answer that may never come. The next call opens a new one.
@@ -31,20 +31,22 @@ import os
 import socket
 import time
 from collections import deque
+from collections.abc import Sequence
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
 from logctl.client.call import Call, Traffic
+from logctl.client.cluster_identity import ExpectedCluster, OtherCluster, is_safe_on_any_cluster, needs_check
+from logctl.client.metadata_request import metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
 from logctl.wire.api import API_VERSIONS
-from logctl.wire.connection import ClientConversation, CorrelatedResponse, expects_response
+from logctl.wire.connection import METADATA, ClientConversation, CorrelatedResponse, expects_response
 from logctl.wire.connection import NotOffered as NotOffered
 from logctl.wire.schema import Message, Versions
 
 if TYPE_CHECKING:
-    from logctl.client.cluster_identity import ExpectedCluster
     from logctl.security.sasl.exchange import SaslExchange
 
 _FIRST_THAT_LEAVES_THE_WAIT_TO_CLIENTS: Final = 2
@@ -69,25 +71,24 @@ class State(Enum):
     SECURING = "securing"
     NEGOTIATING = "negotiating"
     AUTHENTICATING = "authenticating"
-    IDENTIFYING = "identifying"
     READY = "ready"
     CLOSED = "closed"
 
 
 class _LoginCall(Call):
-    """A request of the login or for the cluster's id, which the link sends by itself."""
+    """A request of the login, which the link sends by itself."""
 
     __slots__ = ()
 
 
-_OPENING: Final = (State.CONNECTING, State.SECURING, State.NEGOTIATING, State.AUTHENTICATING, State.IDENTIFYING)
+_OPENING: Final = (State.CONNECTING, State.SECURING, State.NEGOTIATING, State.AUTHENTICATING)
 
 
 class Link:
     """A connection to the broker at `address`; see the module's theory of operation."""
 
     def __init__(
-        self, address: Address, client_id: str, access: Access, traffic: Traffic, expected: ExpectedCluster | None
+        self, address: Address, client_id: str, access: Access, traffic: Traffic, expected: Sequence[ExpectedCluster]
     ) -> None:
         self.address = address
         self.state = State.RESTING
@@ -97,6 +98,10 @@ class Link:
         self._access = access
         self._traffic = traffic
         self._unconfirmed = expected
+        """Empty once the cluster id is checked."""
+        self._identity_call: Call | None = None
+        """The Metadata request for that check, while its response is awaited."""
+        self._requires_identity = False
         self._login: SaslExchange | None = None
         self._renew_at_s: float | None = None
         self._throttled_until_s = 0.0
@@ -129,10 +134,19 @@ class Link:
             self._begin_login()
         if self.state is State.CLOSED:
             call.error = self.failure
-        elif self.state is State.READY and not self.throttled_s:
-            self._send(call)
         else:
             self._queue.append(call)
+            self.resume()
+
+    def require_identity(self) -> None:
+        """Ask for the cluster id now, if a certain id is expected; `is_usable` then waits for the check."""
+        if not self._requires_identity and any(expected.cluster_id for expected in self._unconfirmed):
+            self._requires_identity = True
+            self.submit(Call(metadata_request()))
+
+    @property
+    def is_usable(self) -> bool:
+        return self.state is State.READY and not (self._requires_identity and self._unconfirmed)
 
     @property
     def is_opening(self) -> bool:
@@ -152,12 +166,18 @@ class Link:
     @property
     def keeps_back(self) -> bool:
         """Whether calls wait here for the end of a throttle."""
-        return self.state is State.READY and bool(self._queue)
+        return self.state is State.READY and bool(self._queue) and self._identity_call is None
 
     def resume(self) -> None:
-        """Send the calls that a throttle delayed, when it is over."""
+        """Send the waiting calls in order, as far as a throttle and the check of the cluster id allow."""
         while self._queue and self.state is State.READY and not self.throttled_s:
-            self._send(self._queue.popleft())
+            request = self._queue[0].request
+            if self._unconfirmed and self._identity_call is None and needs_check(request):
+                self._ask_identity()
+            elif self._unconfirmed and not is_safe_on_any_cluster(request):
+                return
+            else:
+                self._send(self._queue.popleft())
 
     def inherit(self, before: Link) -> None:
         """Take over what is known of the broker from an earlier connection, also since when it has not answered."""
@@ -314,20 +334,28 @@ class Link:
 
     def _welcome(self) -> None:
         self._answered = 0
-        if self._unconfirmed is None:
-            self.state = State.READY
-            self.resume()
-        else:
-            self.state = State.IDENTIFYING
-            self._ask(self._unconfirmed.request)
+        self.state = State.READY
+        self.resume()
 
-    def _identified(self, call: Call) -> None:
-        assert self._unconfirmed is not None
-        self._unconfirmed.check(str(self.address), call.response.cluster_id)
-        self._unconfirmed = None
-        self._heed_throttle(call.response)
-        self._welcome()
-        self._answered = 1
+    def _ask_identity(self) -> None:
+        """Send a Metadata request: the first waiting call, if that is such a request."""
+        first = self._queue[0].request
+        is_metadata = first.api_key == METADATA and is_safe_on_any_cluster(first)
+        call = self._identity_call = self._queue.popleft() if is_metadata else Call(metadata_request())
+        self._send(call)
+        if isinstance(call.error, NotOffered):  # a controller's listener
+            self._check_identity(call, None)
+
+    def _check_identity(self, call: Call, cluster_id: str | None) -> None:
+        """Confirm the cluster, or fail all calls and close."""
+        try:
+            for expected in self._unconfirmed:
+                expected.check(str(self.address), cluster_id)
+        except OtherCluster as error:
+            call.response, call.error = None, error
+            self._close(error)
+        else:
+            self._unconfirmed, self._identity_call = (), None
 
     # -- logging in --------------------------------------------------------------------------------------------------
 
@@ -441,19 +469,20 @@ class Link:
                 return
 
     def _answered_with(self, answer: CorrelatedResponse) -> None:
-        call = answer.context
+        call: Call | None = answer.context
         if call is None:
             self._versions_answered()
             return
         call.response = answer.response
-        if self.state is State.IDENTIFYING:
-            self._identified(call)
-        elif isinstance(call, _LoginCall):
+        if isinstance(call, _LoginCall):
             self._login_answered(call)
         else:
             self._answered += 1
             self._traffic.responses += 1
             self._heed_throttle(call.response)
+            if call is self._identity_call:
+                self._check_identity(call, call.response.cluster_id)
+                self.resume()
 
     def _heed_throttle(self, response: Any) -> None:
         """Brokers before Apache Kafka 2.0 waited themselves before they answered."""

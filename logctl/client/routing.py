@@ -27,6 +27,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.connections import Client, Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, NotOffered
+from logctl.client.metadata_request import metadata_request as metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
@@ -166,6 +167,11 @@ class Cluster:
         self.client = client
         self.warn_operator: Callable[[str], None] = lambda message: None
         self.progress: Callable[[], AbstractContextManager[Callable[[str], None]]] = lambda: nullcontext(lambda _: None)
+        self.is_read_only = False
+        self.always_validates = False
+        """For a mirror, which validates only the changes that it makes anyway (validation.py)."""
+        self.skipped_validation = ""
+        """Why a request with `validate_only` was not sent."""
         self.cluster_id: str | None = None
         self.controller_id = -1
         self.brokers: dict[int, ClusterBroker] = {}
@@ -404,22 +410,6 @@ def leaderless(places: Iterable[tuple[str, int]]) -> OperationFailed:
         f"{' and '.join(named)} {'have' if several else 'has'} no leader",
         "run `logctl partition list --offline` to list the partitions without a leader",
     )
-
-
-def metadata_request(
-    topics: Iterable[str] | None = (),
-    topic_ids: Iterable[bytes] = (),
-    *,
-    create: bool = False,
-    operations: bool = False,
-) -> Message:
-    """The request for these topics, or for all with None. `operations`: with the user's rights on each."""
-    from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
-
-    wanted = None if topics is None else [MetadataRequestTopic(name=name) for name in topics]
-    if wanted is not None:
-        wanted += [MetadataRequestTopic(topic_id=topic_id, name=None) for topic_id in topic_ids]
-    return MetadataRequest(wanted, allow_auto_topic_creation=create, include_topic_authorized_operations=operations)
 
 
 def metadata_from(response: Any) -> Metadata:

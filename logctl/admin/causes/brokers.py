@@ -20,6 +20,7 @@ from logctl.admin.nodes.damage import LogDirFault
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.health import ClusterView, missing, unanswered
 from logctl.admin.wording import counted, listed
+from logctl.client.cluster_identity import OtherCluster
 from logctl.common.errors import AccessDenied
 
 _NOT_EFFECTS: Final = ("quorum-voters", "no-preferred-leader")
@@ -148,6 +149,8 @@ def _state(evidence: Evidence, broker: int) -> str:
 
 
 def _start_hint(evidence: Evidence, node_id: int) -> str:
+    if isinstance(error := evidence.view.silent.get(node_id), OtherCluster):
+        return error.with_hint()
     node = evidence.local.get(node_id)
     if node is not None and node_id in evidence.suspended:
         return f"process {node.pid} is suspended (SIGSTOP): resume the process with `kill -CONT {node.pid}`"

@@ -61,6 +61,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
+from logctl.client.validation import warn_if_unvalidated
 from logctl.common.errors import (
     Cancelled,
     DeadlineExceeded,
@@ -128,9 +129,11 @@ def rehearse(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
 
 def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -> None:
     """Rehearse the plan, and raise the first error with which the cluster would refuse a step."""
+    session.cluster.skipped_validation = ""
     for event in rehearse(plan, session, left):
         if isinstance(event, ItemFailed):
             raise event.error
+    warn_if_unvalidated(session.cluster)
 
 
 def _rehearsed(number: int, step: Step, session: Session) -> Outcomes:

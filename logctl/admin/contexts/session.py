@@ -9,7 +9,13 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, refuse_to_ask, resolve_connection
+from logctl.admin.contexts.target import (
+    ClusterTarget,
+    ConnectionSettings,
+    is_read_only_shell,
+    refuse_to_ask,
+    resolve_connection,
+)
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster
@@ -118,6 +124,7 @@ def session_with(
         client.on_throttle = front_end.on_throttle
         cluster, deadline = Cluster(client), Deadline(timeout_s, clock_s)
         cluster.warn_operator = cache(front_end.warn)  # each warning once
+        cluster.is_read_only = is_read_only_shell() or (context is not None and context.guard == "read-only")
         cluster.progress = front_end.progress
         session = Session(
             cluster, deadline, timeout_s, {}, target=target, connection_settings=found, front_end=front_end

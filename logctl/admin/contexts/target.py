@@ -21,6 +21,7 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn
 
+from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.connections import Client, parse_addresses, refuse_credentials
 from logctl.client.link import Address
 from logctl.common.errors import UsageError
@@ -28,7 +29,6 @@ from logctl.common.errors import UsageError
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context
     from logctl.admin.contexts.properties import Given
-    from logctl.client.cluster_identity import ExpectedCluster
     from logctl.security.channel import Access
     from logctl.security.secret_sources import Ask
 
@@ -67,7 +67,8 @@ def mirror_side(word: str) -> ClusterTarget:
 class ConnectionSettings(NamedTuple):
     """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it.
     `is_default`: nothing named a cluster, so this is the current context or the local node. `uses_inventory`: the
-    brokers of the context's inventory are tried too. `is_inventory_only`: `addresses` come from the inventory."""
+    brokers of the context's inventory are tried too. `is_inventory_only`: `addresses` come from the inventory.
+    `expected_cluster` keeps all clients of these settings to the cluster that answers first."""
 
     addresses: Sequence[Address]
     client_id: str = "logctl"
@@ -78,9 +79,11 @@ class ConnectionSettings(NamedTuple):
     is_default: bool = False
     uses_inventory: bool = False
     is_inventory_only: bool = False
+    expected_cluster: ExpectedCluster | None = None
 
     def client(self) -> Client:
         client = Client(self.addresses, self.client_id, self.access)
+        client.expected_cluster = self.expected_cluster or client.expected_cluster
         if self.uses_inventory:
             client.find_fallback = self._fallback
             if self.is_inventory_only:
@@ -90,7 +93,6 @@ class ConnectionSettings(NamedTuple):
 
     def _fallback(self) -> dict[Address, ExpectedCluster]:
         from logctl.admin.contexts.inventory_addresses import client_addresses
-        from logctl.client.cluster_identity import ExpectedCluster
 
         assert self.context is not None
         expected = ExpectedCluster(f"context {self.context.name}'s cluster", self.context.cluster_id)
@@ -110,6 +112,11 @@ class ConnectionSettings(NamedTuple):
             requests = {address: (address, metadata_request()) for address in client.fallback}
             confirmed = client.scatter(requests, Deadline(_CONFIRM_S)).answers
         return ",".join(map(str, [*(() if self.is_inventory_only else self.addresses), *confirmed] or self.addresses))
+
+
+def is_read_only_shell() -> bool:
+    """Return whether LOGCTL_READ_ONLY refuses every change."""
+    return os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0")
 
 
 def refuse_empty_variables(what: str) -> None:
@@ -132,6 +139,10 @@ def refuse_to_ask(purpose: str) -> NoReturn:
 def resolve_connection(target: ClusterTarget, ask: Ask = refuse_to_ask) -> ConnectionSettings:
     """Resolve the target to addresses and client settings. Nothing is sent; `ask` is called for a password that must be
     typed. Raises UsageError."""
+    return _resolve(target, ask)._replace(expected_cluster=ExpectedCluster())
+
+
+def _resolve(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     refuse_credentials(target.bootstrap or "")
     has_more = target.context or target.command_config or target.properties
     if target.bootstrap and not has_more and "://" not in target.bootstrap:

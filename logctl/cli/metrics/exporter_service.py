@@ -53,6 +53,8 @@ class ExporterService:
         with self._reader, self._service.new_client() as client:
             cluster = Cluster(client)
             self._probe(cluster, is_first=True)
+            if self._context is not None and self._context.cluster_id:  # another cluster may be the first to answer
+                client.expected_cluster.cluster_id = self._context.cluster_id
             with closing(self._endpoint(host, port)) as endpoint:
                 endpoint.start()
                 url = local_url(host, endpoint.port)

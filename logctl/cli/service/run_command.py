@@ -228,9 +228,9 @@ def _metrics_address(common: dict[str, Any]) -> tuple[str, int] | None:
 
 
 def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> ServiceCall:
-    from logctl.admin.contexts.target import refuse_empty_variables, resolve_connection
+    from logctl.admin.contexts.target import is_read_only_shell, refuse_empty_variables, resolve_connection
 
-    if writes and os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"):
+    if writes and is_read_only_shell():
         raise Declined(
             "cannot start a service that writes to the cluster: LOGCTL_READ_ONLY=1 refuses every change",
             "unset LOGCTL_READ_ONLY to allow changes",

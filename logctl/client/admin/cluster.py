@@ -11,6 +11,7 @@ from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, metadata_from, metadata_request, refusal, refusal_in
+from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
 
@@ -85,7 +86,7 @@ def update_feature_levels(
     from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
 
     need(cluster, "UpdateFeatures", deadline)
-    if validate_only and newest(cluster, "UpdateFeatures", deadline) < 1:
+    if validate_only and (newest(cluster, "UpdateFeatures", deadline) < 1 or not may_validate(cluster, deadline)):
         return {}
     updates = [FeatureUpdateKey(name, level, upgrade_type != _UPGRADE, upgrade_type) for name, level in levels.items()]
     response = cluster.ask(UpdateFeaturesRequest(deadline.left_ms, updates, validate_only), deadline)

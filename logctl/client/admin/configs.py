@@ -15,6 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
+from logctl.client.validation import may_validate
 from logctl.common.amounts import in_unit_of
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
@@ -345,6 +346,9 @@ def alter_configs(
 ) -> Gathered:
     """Change settings (KIP-339). By entity: the refusal or None, or why its broker gave no response."""
     need(cluster, "IncrementalAlterConfigs", deadline)
+    is_topic_config = all(entity.kind == "topic" for entity in changes)
+    if validate_only and not may_validate(cluster, deadline, is_topic_config=is_topic_config):
+        return Gathered(dict.fromkeys(changes), {})
     gathered = _ask_owners(cluster, changes, lambda owned: _alter_request(owned, changes, validate_only), deadline)
     return gathered._replace(answers={entity: _altered(entity, reply) for entity, reply in gathered.answers.items()})
 
@@ -365,6 +369,8 @@ def set_topic_configs(
     validate_only: bool = False,
 ) -> dict[str, LogctlError]:
     """Set values on any number of topics. Returns the refusals, which begin with `subject`; {} is the topic."""
+    if validate_only and not may_validate(cluster, deadline, is_topic_config=True):
+        return {}
     changes = {Entity("topic", topic): {key: (SET, text) for key, text in values[topic].items()} for topic in values}
     failures = {}
     for names in topic_chunks(dict.fromkeys(values, 1)):

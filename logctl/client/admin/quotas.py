@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
+from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.security.quotas import IP, Names, QuotaEntity
 
@@ -52,6 +53,8 @@ def alter_quota(
     from logctl.wire.stored.client_quota_record import EntityData
 
     need(cluster, "AlterClientQuotas", deadline)
+    if validate_only and not may_validate(cluster, deadline):
+        return None
     parts = [EntityData(*part) for part in entity]
     ops = [wire.OpData(key, value or 0.0, value is None) for key, value in limits.items()]
     request = wire.AlterClientQuotasRequest([wire.AlterClientQuotasRequestEntryData(parts, ops)], validate_only)

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.admin.configs import TopicSettings, settings_from, topic_chunks
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
+from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
@@ -60,6 +61,8 @@ def create_topics(
 ) -> dict[str, CreatedTopic | LogctlError]:
     from logctl.wire.messages import create_topics as wire
 
+    if validate_only and not may_validate(cluster, deadline):
+        return {creation.name: CreatedTopic(-1, settings_from(())) for creation in creations}
     topics = {
         name: wire.CreatableTopic(
             name=name,
@@ -114,6 +117,8 @@ def create_partitions(
     """Grow topics to their `totals`; returns the refusals. `assignment` lists the replicas of each new partition."""
     from logctl.wire.messages import create_partitions as wire
 
+    if validate_only and not may_validate(cluster, deadline):
+        return {}
     placed = [wire.CreatePartitionsAssignment(list(ids)) for ids in assignment] or None
     failures = {}
     for names in topic_chunks(totals):

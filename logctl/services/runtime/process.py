@@ -23,6 +23,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, Metadata
@@ -122,6 +123,8 @@ class Service:
     def cluster_metadata(self) -> Metadata:
         """One attempt of `wait_for_cluster`. Also raises Unreachable and DeadlineExceeded."""
         with self.new_client() as client:
+            if self._description.cluster_id:  # `_accept_cluster` ends the service if the cluster was replaced
+                client.expected_cluster = ExpectedCluster()
             metadata = Cluster(client).refresh(self.deadline(_ATTEMPT_S))
         if not metadata.brokers:
             raise Unreachable("the cluster's metadata lists no broker")

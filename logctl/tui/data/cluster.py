@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -10,7 +9,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.guard import READ_ONLY
 from logctl.admin.contexts.session import SILENT, FrontEnd, Session, session_with
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, is_read_only_shell
 from logctl.admin.listings import shell_words
 
 _SERVICE_FLAGS: Final = (
@@ -57,7 +56,7 @@ class ShownCluster(NamedTuple):
         """Why nothing may be changed; empty where it may."""
         if self.read_only:
             return "the dashboard was started with --read-only"
-        if os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"):
+        if is_read_only_shell():
             return "LOGCTL_READ_ONLY=1 refuses every change"
         context = self.connection_settings.context
         if context is not None and context.guard == READ_ONLY:
@@ -115,4 +114,5 @@ class ShownCluster(NamedTuple):
     def connect(self, front_end: FrontEnd = SILENT, timeout_s: float | None = None) -> Iterator[Session]:
         """A session of its own, for one thread."""
         with session_with(self.connection_settings, self.target, timeout_s or self.timeout_s, front_end) as session:
+            session.cluster.is_read_only |= self.read_only
             yield session._replace(guard=READ_ONLY) if self.read_only else session

@@ -136,6 +136,7 @@ class ScriptedCluster:
     def __init__(self, *node_ids: int, topics: dict[str, list[int]] | None = None) -> None:
         self.brokers = {node_id: ScriptedBroker(node_id) for node_id in node_ids or (1,)}
         self.topics: dict[str, list[int]] = dict(topics or {})
+        self.cluster_id = "scripted"
         self.controller_id = next(iter(self.brokers))
         for broker in self.brokers.values():
             broker.answer("Metadata", self._metadata)
@@ -147,6 +148,11 @@ class ScriptedCluster:
     def answer(self, name: str, answer: Answer) -> None:
         for broker in self.brokers.values():
             broker.answer(name, answer)
+
+    def pose_as_apache_kafka(self) -> None:
+        """Offer the API by which a client recognises brokers that honour `validate_only`."""
+        for broker in self.brokers.values():
+            broker.versions["DescribeQuorum"] = (0, 0)
 
     def __enter__(self) -> ScriptedCluster:
         return self
@@ -160,7 +166,7 @@ class ScriptedCluster:
         asked = [topic.name or ids[topic.topic_id] for topic in request.topics or ()]
         wanted = list(self.topics) if request.topics is None else asked
         return MetadataResponse(
-            cluster_id="scripted",
+            cluster_id=self.cluster_id,
             controller_id=self.controller_id,
             brokers=[
                 MetadataResponseBroker(node_id=node_id, host="127.0.0.1", port=broker.port)

@@ -41,6 +41,7 @@ class Failover(ScriptedCluster):
 
     def __init__(self) -> None:
         super().__init__(1, 2)
+        self.pose_as_apache_kafka()
         self.ids: dict[str, bytes] = {}
         self.settings: dict[str, str] = {}
         self.reports_defaults = True

@@ -17,6 +17,7 @@ from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.client.validation import warn_if_unvalidated
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.mirror.admin.account import source_account
 from logctl.services.mirror.admin.account_listing import ListedAccount
@@ -113,6 +114,7 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
     source, target, deadline = reading.cluster, writing.cluster, writing.deadline
     control = read_control(target, definition.name, deadline)
     plan = plan_topics(source, target, definition, deadline, control)
+    warn_if_unvalidated(target)
     failures: dict[str, LogctlError] = {
         f"topic {topic}": OperationFailed(stop.problem, stop.advice) for topic, stop in plan.stops.items()
     }

@@ -68,7 +68,13 @@ def not_followed(
 ) -> str:
     """A sentence about the source's topics, settings and ACLs that the mirror lacks; empty if it lacks none. Raises
     AccessDenied if these cannot be read."""
-    plan = plan_topics(source, target, definition, deadline, control)
+    # The mirror sends these requests in every round. Without them, a setting that the target refuses would count as not
+    # copied yet, and block the failover.
+    target.always_validates = True
+    try:
+        plan = plan_topics(source, target, definition, deadline, control)
+    finally:
+        target.always_validates = False
     for stop in plan.stops.values():
         if stop.cause is StopCause.NOT_AUTHORIZED:
             hint = "the user who runs the failover needs DescribeConfigs on the mirrored topics of both clusters"

@@ -151,7 +151,9 @@ class MirrorSupervisor:
     def _clusters(self) -> tuple[Cluster, Cluster]:
         """Source and target for one thread. A connection is opened when it is used."""
         source, target = self._settings.source.new_client(), self._service.new_client()
-        return Cluster(self._connections.enter_context(source)), Cluster(self._connections.enter_context(target))
+        writing = Cluster(self._connections.enter_context(target))
+        writing.always_validates = True
+        return Cluster(self._connections.enter_context(source)), writing
 
     def _deadline(self, timeout_s: float = _REQUEST_S) -> Deadline:
         return Deadline(timeout_s, whole=self._lifetime)

@@ -28,6 +28,7 @@ from logctl.admin.nodes.findings import verdict
 from logctl.admin.nodes.health import ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.cli.shell.output import Format, Layout, laid_out
+from logctl.client.cluster_identity import OtherCluster
 from logctl.client.routing import refusal
 from logctl.common.errors import Unreachable
 from logctl.common.node_description import LocalNode
@@ -108,6 +109,11 @@ def test_a_move_that_leaves_too_few_replicas_in_sync_is_the_cause():
 def test_a_running_replica_that_lags_is_not_blamed_on_the_dead_broker():
     view = WITHOUT_2._replace(topics=WITHOUT_2.topics | topic("slow", isr=(1,)))
     assert [cause["detail"] for cause in causes(view)][1:] == ["replicas on broker 3 are out of sync: slow"]
+
+
+def test_a_broker_whose_address_leads_to_another_cluster_has_that_as_its_hint():
+    error = OtherCluster("b:9092 serves cluster B, not cluster A", "correct advertised.listeners")
+    assert causes(SOUND._replace(silent={2: error}))[0]["hint"] == error.with_hint()
 
 
 def test_a_lost_majority_follows_the_brokers_that_caused_it():

@@ -161,6 +161,7 @@ def test_a_refusal_is_reported_for_each_feature_and_a_dry_run_changes_nothing() 
         return UpdateFeaturesResponse(error_code=errors.INVALID_UPDATE_VERSION, error_message="too high")
 
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        scripted.pose_as_apache_kafka()
         scripted.answer("UpdateFeatures", refuse)
         outcomes = update_features(session_of(Cluster(client), Deadline(10)), {"levels": {"a": 9}, "how": RAISE}, True)
         assert str(outcomes[Resource("feature", "a")]) == "cannot change a: INVALID_UPDATE_VERSION: too high"
@@ -172,6 +173,7 @@ def test_an_old_controller_cannot_try_and_answers_for_each_feature() -> None:
         return UpdateFeaturesResponse(results=[UpdatableFeatureResult(feature="a", error_code=96, error_message="no")])
 
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        scripted.pose_as_apache_kafka()
         scripted.answer("UpdateFeatures", answer)
         scripted.brokers[1].versions["UpdateFeatures"] = (0, 0)
         arguments = {"levels": {"a": 9, "b": 1}, "how": RAISE}
