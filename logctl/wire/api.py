@@ -157,7 +157,7 @@ _TABLE: Final = (
     Api(20006, "DescribeReplicatedOffset", "0", "0+"),
     Api(20007, "CheckReplica", "0", "0+"),
     Api(20008, "DescribeBuild", "0", "0+"),
-    Api(20009, "DescribeShareWindows", "0", "0+"),
+    Api(20009, "DescribeShareWindows", "0-1", "0+"),
     Api(20010, "ReportLogEnds", "0", "0+"),
 )
 

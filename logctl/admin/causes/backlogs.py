@@ -29,6 +29,7 @@ class GroupReadings(NamedTuple):
     backlogs: Sequence[Backlog] = ()
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
+    share_groups: Sequence[GroupLag] = ()
 
 
 class BacklogReader:
@@ -50,6 +51,7 @@ class BacklogReader:
                 name: topic.for_reader_of({entry.topic for entry in shares[name].partitions})
                 for name, topic in dead_letter_topics(cluster, shares, deadline).items()
             },
+            list(shares.values()),
         )
 
     def _backlog(self, group: GroupLag) -> Backlog:

@@ -115,6 +115,7 @@ class Evidence(NamedTuple):
     emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
+    share_groups: Sequence[GroupLag] = ()
 
 
 class Unexplained:

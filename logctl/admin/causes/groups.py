@@ -14,7 +14,9 @@ from logctl.admin.causes.group_setup import setup_causes
 from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.causes.settings import duration_setting, size_setting
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
+from logctl.admin.groups.dead_letters import TOPIC_SETTING
 from logctl.admin.groups.lag_words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS
+from logctl.admin.groups.share_listing import given_up_text, latest_given_up
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
@@ -34,6 +36,7 @@ _PLURAL_TITLES: Final = {
     "group-window-full": "have a full window",
     "group-not-ready": "are not ready",
     "group-dead-letters": "have an unfit dead-letter topic",
+    "group-gave-up": "have given up records",
     "group-redelivering": "get many records again",
     "group-stopped": "have no members",
     "group-losing-records": "lose unread records",
@@ -45,7 +48,7 @@ _PLURAL_TITLES: Final = {
 def group_causes(evidence: Evidence) -> Iterator[Cause]:
     """The worst groups of each kind; the other groups of that kind are merged into one cause."""
     by_kind: dict[str, list[Cause]] = {}
-    for found in setup_causes(evidence):
+    for found in (*setup_causes(evidence), *_given_up(evidence)):
         by_kind.setdefault(found["kind"], []).append(found)
     for whole in evidence.backlogs:
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
@@ -213,12 +216,16 @@ def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
         peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
         return [read_remedy("show the records that may be unfinished", peek)]
     topic, number, offset = entry.topic, entry.partition, _next_offset(entry)
-    words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
-    words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
-    show = read_remedy("show the next unread record", words, {"topic": topic, "partition": number, "offset": offset})
+    show = _show_record("show the next unread record", topic, number, offset)
     if entry.oldest_offset is None or entry.is_shared:
         return [show]
     return [show, _reset("skip the group's next record", backlog, [f"{topic}:{number}"], to_offset=offset + 1)]
+
+
+def _show_record(label: str, topic: str, number: int, offset: int) -> Remedy:
+    words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
+    words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
+    return read_remedy(label, words, {"topic": topic, "partition": number, "offset": offset})
 
 
 def _reset(label: str, backlog: Backlog, topics: list[str], **target: object) -> Remedy:
@@ -264,6 +271,26 @@ def _redelivering(backlog: Backlog) -> Cause | None:
         hint=FEWER_REDELIVERIES,
         effects=effects[1:],
     )
+
+
+def _given_up(evidence: Evidence) -> Iterator[Cause]:
+    """Yield the share groups that gave up a record in the last hour, and have no dead-letter topic that works."""
+    for lag in evidence.share_groups:
+        name, latest = lag.group.name, latest_given_up(lag.partitions)
+        dead_letters = evidence.dead_letter_topics.get(name)
+        if latest is None or latest[1].latest_age_ms >= _HOUR_MS or (dead_letters and not dead_letters.fault):
+            continue
+        entry, given_up = latest
+        yield cause(
+            "group-gave-up",
+            "warning",
+            f"group {name}",
+            f"Group {name} has given up records",
+            given_up_text(lag.partitions),
+            hint="the brokers' logs have all offsets; produce these records again to retry them, and set the group's "
+            f"{TOPIC_SETTING} to collect such records. This warning ends an hour after the latest record",
+            remedies=[_show_record("show the latest record", entry.topic, entry.partition, given_up.latest_offset)],
+        )
 
 
 def _unsubscribed(backlog: Backlog) -> Cause | None:

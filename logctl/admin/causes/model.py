@@ -21,6 +21,7 @@ KINDS: Final = (
     "group-not-ready",
     "group-losing-records",
     "group-dead-letters",
+    "group-gave-up",
     "group-stopped",
     "group-redelivering",
     "group-falling-behind",

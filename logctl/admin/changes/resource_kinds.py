@@ -34,7 +34,10 @@ _KAFKA: Final = (
         "config",
         "logctl.admin.configs.changes",
         consequences=_assessors(
-            "dead_letters:of_dead_letters", "inherited_settings:of_broker_settings", "inherited_settings:of_defaults"
+            "dead_letters:of_dead_letters",
+            "delivery_limit:of_delivery_limit",
+            "inherited_settings:of_broker_settings",
+            "inherited_settings:of_defaults",
         ),
     ),
     ResourceKind(

@@ -33,7 +33,7 @@ from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
 from logctl.client.admin.partition_offsets import Edges, edges
-from logctl.client.admin.share_windows import NO_REPORT, ReportedWindow, ShareReport, share_reports
+from logctl.client.admin.share_windows import NO_REPORT, GivenUp, ReportedWindow, ShareReport, share_reports
 from logctl.client.capabilities import lacking
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
@@ -83,6 +83,7 @@ class PartitionLag(NamedTuple):
     sharers: tuple[Member, ...] | None = None
     window: ReportedWindow | None = None
     front_until: int | None = None
+    given_up: GivenUp | None = None
 
     @property
     def aged_offset(self) -> int:
@@ -444,6 +445,7 @@ def _share_row(topic: str, entry: Any, edge: _Edge, sharers: tuple[Member, ...],
     lag = entry.lag if entry.lag >= 0 else None
     member = sharers[-1] if sharers else None
     row = PartitionLag(topic, number, begins, entry.leader_epoch, "", start, end, log_end, member, lag, sharers=sharers)
+    row = row._replace(given_up=report.given_up_in((topic, number)))
     window = report.windows.get((topic, number)) if sharers else None
     if log_end is None:
         return row

@@ -10,10 +10,12 @@ from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
     DETAIL_COLUMNS,
     FIGURE_COLUMNS,
+    GIVEN_UP_COLUMN,
     WINDOW_COLUMNS,
     ShareFigures,
     SharePartitionFigures,
     figure_texts,
+    given_up_text,
     group_figures,
     partition_figures,
 )
@@ -185,6 +187,7 @@ SUMMARY: Final = (
     duration("BLOCKED-FOR", "blocked_ms", wide=True),
     *FIGURE_COLUMNS,
     Column("TIME-LAG-BOUND", lambda group: "minimum" if group.get("time_lag_is_minimum") else None, wide=True),
+    GIVEN_UP_COLUMN,
 )
 """Of --summary: a row for each group."""
 
@@ -213,7 +216,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
-        "reason": verdict.reason,
+        "reason": _reason(verdict, found.partitions),
         "remedy": _remedy(found, worst, verdict),
         "blocked_records": sum(entry.held_back for entry, row_verdict in rows if row_verdict.word == "blocked"),
         "blocked_ms": None if verdict.blocked_s is None else round(verdict.blocked_s * 1000),
@@ -225,6 +228,12 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "statuses": status_items(found.statuses),
         "partitions": [] if summary else [_row(found, entry, row_verdict, now_ms) for entry, row_verdict in rows],
     }
+
+
+def _reason(verdict: LagVerdict, partitions: Sequence[PartitionLag]) -> str:
+    """Return the verdict's reason, with the records that left the lag because they were given up."""
+    given_up = given_up_text(partitions) if partitions and partitions[0].is_shared else ""
+    return f"{verdict.reason}; {given_up}" if given_up else verdict.reason
 
 
 def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) -> str | None:
@@ -259,7 +268,7 @@ def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int)
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
-        "reason": verdict.reason,
+        "reason": _reason(verdict, (entry,)),
         "remedy": _remedy(group, entry, verdict),
         "member": member.member_id if member else None,
         "client_id": member.client_id if member else None,

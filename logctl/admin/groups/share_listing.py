@@ -6,10 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column
-from logctl.admin.listings.units import count_text
+from logctl.admin.listings.units import count_text, duration_text
+from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag import PartitionLag
+    from logctl.client.admin.share_windows import GivenUp
 
 
 class FrontRecord(TypedDict):
@@ -34,6 +36,9 @@ class ShareFigures(TypedDict):
         int | None, "number of waiting records that were released or whose lock expired; null: not reported"
     ]
     redelivered: Annotated[int | None, "number of records in flight that were delivered before; null: not reported"]
+    given_up: Annotated[
+        int | None, "number of records that reached the delivery limit since the brokers started; null: not reported"
+    ]
 
 
 class SharePartitionFigures(ShareFigures):
@@ -69,16 +74,42 @@ def front_record(entry: PartitionLag) -> FrontRecord | None:
 
 
 def group_figures(partitions: Sequence[PartitionLag]) -> ShareFigures:
-    """Return the sums. They are unknown unless each partition with a lag has a window."""
+    """Return the sums. Those of windows are unknown unless each partition with a lag has a window."""
+    given_up = _given_up_total(partitions)
     windows = [entry.window for entry in partitions if entry.window]
     if not windows or any(entry.lag and not entry.window for entry in partitions):
-        return {"waiting": None, "in_flight": None, "available_again": None, "redelivered": None}
+        return {"waiting": None, "in_flight": None, "available_again": None, "redelivered": None, "given_up": given_up}
     return {
         "waiting": sum(entry.waiting or 0 for entry in partitions),
         "in_flight": sum(window.acquired for window in windows),
         "available_again": sum(window.available for window in windows),
         "redelivered": sum(window.redelivered for window in windows),
+        "given_up": given_up,
     }
+
+
+def _given_up_total(partitions: Sequence[PartitionLag]) -> int | None:
+    """Return the sum of the reported counts, but 0 only if every partition's count is reported."""
+    counts = [entry.given_up.records for entry in partitions if entry.given_up is not None]
+    return sum(counts) if any(counts) or 0 < len(counts) == len(partitions) else None
+
+
+def latest_given_up(partitions: Sequence[PartitionLag]) -> tuple[PartitionLag, GivenUp] | None:
+    """Return the partition in which a record was given up last, with its count."""
+    counts = [(entry, entry.given_up) for entry in partitions if entry.given_up and entry.given_up.records]
+    return min(counts, key=lambda pair: pair[1].latest_age_ms, default=None)
+
+
+def given_up_text(partitions: Sequence[PartitionLag]) -> str:
+    """Return how many records were given up, and which was the latest; empty if no such record is reported."""
+    if (latest := latest_given_up(partitions)) is None:
+        return ""
+    entry, given_up = latest
+    return (
+        f"{counted(_given_up_total(partitions) or 0, 'record')} given up at the delivery limit, the latest "
+        f"{duration_text(given_up.latest_age_ms)} ago "
+        f"at {entry.topic}:{entry.partition} offset {given_up.latest_offset}"
+    )
 
 
 def figure_of(item: Mapping[str, Any], field: str) -> Any:
@@ -125,6 +156,7 @@ WINDOW_COLUMNS: Final = (
     Column("WINDOW", _window_text, True, True, lambda row: figure_of(row, "window"), spare=DETAIL),
     Column("FRONT", _front_text, wide=True, spare=DETAIL),
 )
+GIVEN_UP_COLUMN: Final = _figure("GIVEN-UP", "given_up")
 DETAIL_COLUMNS: Final = (
     _figure("AVAILABLE-AGAIN", "available_again"),
     _figure("WINDOW-LIMIT", "window_limit"),
@@ -132,4 +164,5 @@ DETAIL_COLUMNS: Final = (
     Column("FRONT-STATE", lambda row: (figure_of(row, "front") or {}).get("state"), wide=True),
     Column("FRONT-MEMBER", lambda row: (figure_of(row, "front") or {}).get("member"), wide=True),
     Column("FRONT-UNTIL", _front_until_text, True, True),
+    GIVEN_UP_COLUMN,
 )

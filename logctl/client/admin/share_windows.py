@@ -54,11 +54,25 @@ class StoredFront(NamedTuple):
     is_exact: bool
 
 
+class GivenUp(NamedTuple):
+    """The number of a partition's records that reached the delivery limit, and the offset and age of the latest."""
+
+    records: int = 0
+    latest_offset: int = -1
+    latest_age_ms: int = 0
+
+
 class ShareReport(NamedTuple):
     """What the nodes report of one group. A window is missing if no member has the partition in a share session."""
 
     windows: Mapping[TopicPartition, ReportedWindow] = MappingProxyType({})
     fronts: Mapping[TopicPartition, StoredFront] = MappingProxyType({})
+    given_up: Mapping[TopicPartition, GivenUp] = MappingProxyType({})
+    has_all_counts: bool = False
+
+    def given_up_in(self, partition: TopicPartition) -> GivenUp | None:
+        """Return None if no broker reports such records, but some broker's count is unknown."""
+        return self.given_up.get(partition, GivenUp() if self.has_all_counts else None)
 
 
 NO_REPORT: Final = ShareReport()
@@ -78,7 +92,8 @@ def share_reports(cluster: Cluster, groups: Iterable[str], deadline: Deadline) -
     requests = dict.fromkeys(cluster.brokers, DescribeShareWindowsRequest(names))
     windows: dict[str, dict[TopicPartition, ReportedWindow]] = {}
     fronts: dict[str, dict[TopicPartition, StoredFront]] = {}
-    for response in cluster.scatter(requests, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))).answers.values():
+    responses, missing = cluster.scatter(requests, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)))
+    for response in responses.values():
         for group in response.groups:
             windows.setdefault(group.group_id, {}).update(
                 ((entry.topic, entry.partition_index), _window(entry)) for entry in group.partitions
@@ -86,7 +101,22 @@ def share_reports(cluster: Cluster, groups: Iterable[str], deadline: Deadline) -
             fronts.setdefault(group.group_id, {}).update(
                 ((entry.topic, entry.partition_index), _front(entry)) for entry in group.fronts
             )
-    return {name: ShareReport(windows[name], fronts[name]) for name in windows}
+    given_up = _summed(entry for response in responses.values() for entry in response.given_up or ())
+    has_all_counts = not missing and all(response.given_up is not None for response in responses.values())
+    return {
+        name: ShareReport(windows.get(name, {}), fronts.get(name, {}), given_up.get(name, {}), has_all_counts)
+        for name in {*windows, *given_up}
+    }
+
+
+def _summed(entries: Iterable[Any]) -> dict[str, dict[TopicPartition, GivenUp]]:
+    """Add up the counts of each partition's present and former leaders, by group."""
+    groups: dict[str, dict[TopicPartition, GivenUp]] = {}
+    for entry in sorted(entries, key=lambda entry: -entry.latest_age_ms):
+        counts, partition = groups.setdefault(entry.group_id, {}), (entry.topic, entry.partition_index)
+        records = counts.get(partition, GivenUp()).records + entry.record_count
+        counts[partition] = GivenUp(records, entry.latest_offset, entry.latest_age_ms)
+    return groups
 
 
 def _front(entry: Any) -> StoredFront:

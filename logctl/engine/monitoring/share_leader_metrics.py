@@ -28,6 +28,7 @@ def of_share_leader(leader: ShareLeader) -> Iterator[Family | None]:
     yield counter("share_deliveries", "Records delivered to members of share groups.", totals.delivered)
     yield counter("share_redeliveries", "Deliveries of records that were delivered before.", totals.redelivered)
     yield counter("share_expired_locks", "Records whose lock expired without acknowledgement.", totals.expired_locks)
+    yield counter("share_given_up_records", "Records given up at the delivery limit.", leader.given_up.total)
     yield counter("share_failed_writes", "Changes of share partitions that were not stored.", totals.failed_writes)
     acknowledged = Family(
         "logctl_share_acknowledgements_total", "counter", "Acknowledged records, by type of acknowledgement.", ("type",)

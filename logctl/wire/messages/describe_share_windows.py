@@ -1,6 +1,8 @@
 """DescribeShareWindows (key 20009): the in-flight records of share groups, in the partitions that a broker leads.
 
 An API of logctl's nodes; Apache Kafka has none for this.
+
+1   the records that were given up
 """
 
 from __future__ import annotations
@@ -8,7 +10,7 @@ from __future__ import annotations
 from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
 
 
-class DescribeShareWindowsRequest(Message, api_key=20009, versions="0", flexible="0+"):
+class DescribeShareWindowsRequest(Message, api_key=20009, versions="0-1", flexible="0+"):
     group_ids: list[str] = field(array(STRING), "0+")  # share groups
 
 
@@ -46,7 +48,18 @@ class GroupWindows(Struct):
     fronts: list[PartitionFront] = field(array(PartitionFront), "0+")  # those whose share coordinator this node is
 
 
-class DescribeShareWindowsResponse(Message, api_key=20009, versions="0", flexible="0+"):
+class PartitionGivenUp(Struct):
+    group_id: str = field(STRING, "1+")  # group
+    topic: str = field(STRING, "1+")  # topic
+    partition_index: int = field(INT32, "1+")  # partition number
+    record_count: int = field(INT64, "1+")  # records that reached the delivery limit while this process was the leader
+    latest_offset: int = field(INT64, "1+")  # the latest of those records
+    latest_age_ms: int = field(INT64, "1+")  # how long ago that record was given up
+
+
+class DescribeShareWindowsResponse(Message, api_key=20009, versions="0-1", flexible="0+"):
     throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed this client
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
     groups: list[GroupWindows] = field(array(GroupWindows), "0+")  # the groups with a window or state here, or an error
+    # the partitions with a count above 0; null: not reported
+    given_up: list[PartitionGivenUp] | None = field(array(PartitionGivenUp), "1+", nullable="1+", default=None)

@@ -223,7 +223,7 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
         "leader_epoch": "",
         "type": "classic", "state": "Empty", "total_lag": "2", "members": "0", "uncommitted_lag": "2", "waits_for": "",
         "waiting": "", "in_flight": "", "redelivered": "", "window": "", "front": "", "available_again": "",
-        "window_limit": "", "shared_by": "", "front_state": "", "front_member": "", "front_until": "",
+        "window_limit": "", "shared_by": "", "front_state": "", "front_member": "", "front_until": "", "given_up": "",
     }  # fmt: skip
     assert logctl("group", "lag", group, "--no-headers").out.splitlines()[2].split()[:5] == [pair, "0", "1", "3", "2"]
 

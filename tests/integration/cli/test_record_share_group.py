@@ -213,6 +213,20 @@ def test_a_record_that_was_unread_at_its_delivery_limit_is_named(logctl: Logctl,
     assert queue.take(1) == ["b:1"]
 
 
+def test_a_record_that_was_given_up_shows_in_lag_and_health(logctl: Logctl, name: str, engine: str) -> None:
+    for limit in (2, 3):
+        preview = logctl("config", "set", "--group", name, f"share.delivery.count.limit={limit}", "--dry-run")
+        assert ("even if no worker began them" in " ".join(preview.out.split())) == (limit == 2)
+    queue = Queue(logctl, name, "share.delivery.count.limit=2")
+    queue.add("a")
+    assert queue.take(1, "--release") + queue.take(1, "--release") == ["a:1", "a:2"]
+    [group] = json.loads(logctl("group", "lag", name, "-o", "json").out)["groups"]
+    is_reported = engine != "apache"
+    assert group["share"]["given_up"] == (1 if is_reported else None)
+    assert (f"at {name}:0 offset 0" in group["reason"]) == is_reported
+    assert (f"Group {name} has given up records" in logctl("cluster", "health", "-o", "json").out) == is_reported
+
+
 def test_a_pipe_that_is_never_read_reports_the_used_delivery(queue: Queue, spawn: Spawn) -> None:
     queue.add("a")
     process = spawn(*queue.words, "--follow")

@@ -73,7 +73,8 @@ def test_one_record_holds_the_window(cluster: MatrixCluster, logctl: Logctl, fre
         assert (set(group["share"].values()), front["state"], group["diagnosis"]) == ({None}, None, None)
         assert "logctl_sharegroup_in_flight_records" not in exported.kinds
         return
-    assert group["share"] == {"waiting": 200, "in_flight": 1, "available_again": 0, "redelivered": 1}
+    assert group["share"] == {"waiting": 200, "in_flight": 1, "available_again": 0, "redelivered": 1, "given_up": 0}
+    assert exported.value("logctl_sharegroup_given_up_records") == 0
     assert (front["delivery_count"], front["member"], group["diagnosis"]) == (2, worker.member_id, "window-full")
     assert exported.value("logctl_consumergroup_verdict", verdict="window-full") == 1
     totals = (exported.value(f"logctl_sharegroup_{counter}_total") for counter in ("deliveries", "redeliveries"))

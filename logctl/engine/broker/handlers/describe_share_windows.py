@@ -1,11 +1,11 @@
-"""DescribeShareWindows (20009), version 0: the windows of share groups, and their first unfinished records.
+"""DescribeShareWindows (20009), versions 0-1: the windows of share groups, and their first unfinished records.
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each share partition that a
 member has in its share session: the records in flight, available again and finished, the limit of the window, and the
 record at its front. Other share partitions are left out, because their state may have been reset since the last fetch.
 Of each share partition whose share coordinator this node is: the first unfinished record in the stored state, whose
 start offset is one acknowledgement late. Topics that the sender may not describe are left out. The request
-loads no state and changes nothing.
+loads no state and changes nothing. Version 1 adds the records that this node has given up at the delivery limit.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from logctl.wire.messages.describe_share_windows import (
     DescribeShareWindowsResponse,
     GroupWindows,
     PartitionFront,
+    PartitionGivenUp,
     PartitionWindow,
 )
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.shares.leader.spans import WindowSnapshot
 
 API_KEY = 20009
-VERSIONS = (0, 0)
+VERSIONS = (0, 1)
 
 
 def handle(broker: Broker, request: Request[DescribeShareWindowsRequest], now_ms: int) -> DescribeShareWindowsResponse:
@@ -52,7 +53,21 @@ def handle(broker: Broker, request: Request[DescribeShareWindowsRequest], now_ms
             ]
         if partitions or group_id in fronts:
             groups.append(GroupWindows(group_id, errors.NONE, partitions, fronts.get(group_id, [])))
-    return DescribeShareWindowsResponse(groups=groups)
+    return DescribeShareWindowsResponse(groups=groups, given_up=_given_up(broker, request, groups, now_ms))
+
+
+def _given_up(
+    broker: Broker, request: Request[DescribeShareWindowsRequest], groups: list[GroupWindows], now_ms: int
+) -> list[PartitionGivenUp]:
+    """Return the counts of the requested groups, except those that `groups` refuses."""
+    allowed = set(request.body.group_ids) - {group.group_id for group in groups if group.error_code}
+    counts = broker.share_leader.given_up.counts if broker.share_leader else {}
+    return [
+        PartitionGivenUp(key.group_id, topic, key.partition, records, offset, max(0, now_ms - latest_ms))
+        for key, (records, offset, latest_ms) in counts.items()
+        if key.group_id in allowed and (topic := broker.image.topic_names.get(key.topic_id))
+        if broker.shows(request, AclResource.TOPIC, topic)
+    ]
 
 
 def _stored_fronts(broker: Broker, request: Request[DescribeShareWindowsRequest]) -> dict[str, list[PartitionFront]]:

@@ -51,6 +51,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         _GROUP_TOPIC,
         "Records in flight that were delivered before. From logctl nodes.",
     ),
+    "logctl_sharegroup_given_up_records": (
+        _GROUP_TOPIC,
+        "Records given up at the delivery limit; falls when a broker restarts. From logctl nodes.",
+    ),
     "logctl_sharegroup_window_usage_ratio": (
         _GROUP_PARTITION,
         "Size of the window, divided by its limit; from 1 on, no further batch is delivered. From logctl nodes.",

@@ -22,6 +22,7 @@ def share_families(lags: Iterable[GroupLag], dead_letter_topics: Mapping[str, De
     unstarted = family("logctl_sharegroup_partitions_without_start_offset")
     usage, repeats = family("logctl_sharegroup_window_usage_ratio"), family("logctl_sharegroup_redeliveries_total")
     deliveries = family("logctl_sharegroup_deliveries_total")
+    given_up = family("logctl_sharegroup_given_up_records")
     for lag in lags:
         name = lag.group.name
         for topic, entries in groupby(lag.partitions, attrgetter("topic")):
@@ -30,6 +31,7 @@ def share_families(lags: Iterable[GroupLag], dead_letter_topics: Mapping[str, De
             waiting.add(figures["waiting"], name, topic)
             in_flight.add(figures["in_flight"], name, topic)
             redelivered.add(figures["redelivered"], name, topic)
+            given_up.add(figures["given_up"], name, topic)
             unstarted.add(sum(entry.committed is None for entry in partitions), name, topic)
             for entry in partitions:
                 if window := entry.window:
@@ -40,7 +42,7 @@ def share_families(lags: Iterable[GroupLag], dead_letter_topics: Mapping[str, De
     usable = family("logctl_sharegroup_dead_letter_topic_usable")
     for name, topic_state in sorted(dead_letter_topics.items()):
         usable.add(int(topic_state.fault is None), name, topic_state.name)
-    return [waiting, in_flight, redelivered, unstarted, usage, deliveries, repeats, usable]
+    return [waiting, in_flight, redelivered, given_up, unstarted, usage, deliveries, repeats, usable]
 
 
 def streams_families(groups: Mapping[str, Group], statuses: Mapping[str, Iterable[TopologyStatus]]) -> list[Family]:

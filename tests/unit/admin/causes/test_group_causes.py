@@ -27,7 +27,7 @@ from logctl.admin.groups.lag import GroupLag
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.client.admin.group_kinds import NOWHERE, Group
-from logctl.client.admin.share_windows import ReportedWindow
+from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 
 
 def test_a_stalled_group_leads_to_its_record():
@@ -157,6 +157,24 @@ def test_a_share_group_has_its_own_causes_and_is_never_to_be_reset(group, kind, 
 def test_a_dead_letter_topic_that_takes_no_records_is_a_cause(fault, expected):
     found = causes(dead_letter_topics={"jobs": DeadLetterTopic("dlq.jobs", fault)})
     assert list(map(commands, found)) == expected
+
+
+@pytest.mark.parametrize(
+    ("given_up", "dead_letters", "is_cause"),
+    [
+        (GivenUp(3, 7, HOUR_MS - 1), {}, True),
+        (GivenUp(3, 7, HOUR_MS), {}, False),
+        (GivenUp(3, 7, 0), {"jobs": DeadLetterTopic("dlq.jobs", None)}, False),
+        (GivenUp(3, 7, 0), {"jobs": DeadLetterTopic("dlq.jobs", "missing")}, True),
+        (GivenUp(), {}, False),
+        (None, {}, False),
+    ],
+)
+def test_records_given_up_without_dead_letters_are_a_cause_for_an_hour(given_up, dead_letters, is_cause):
+    [(entry, _)] = shared("ok").partitions
+    lag = GroupLag(Group("jobs", "share", "Empty", "share", "", NOWHERE, ()), (entry._replace(given_up=given_up),))
+    kinds = [cause["kind"] for cause in causes(share_groups=[lag], dead_letter_topics=dead_letters)]
+    assert ("group-gave-up" in kinds) == is_cause
 
 
 def test_a_streams_group_without_its_source_topic_is_a_cause():

@@ -103,7 +103,7 @@ def test_a_full_window_names_its_record_and_the_command_that_shows_it():
     item = item_after(lambda s: queue(7, 194, 300, held(1)), span_s=0)
     assert (item["verdict"], "offset 7 (delivery 1, acquired by worker" in item["reason"]) == ("stalled", True)
     assert "`logctl group peek g --topic jobs:0`" in item["remedy"]
-    assert item["share"] == {"waiting": 193, "in_flight": 1, "available_again": 0, "redelivered": 0}
+    assert item["share"] == {"waiting": 193, "in_flight": 1, "available_again": 0, "redelivered": 0, "given_up": None}
 
 
 def test_without_a_window_the_figures_are_unknown_and_the_start_offset_is_the_front():

@@ -123,6 +123,8 @@ class SharePartition(WatchKey):
             for span in window.spans:
                 span.is_rejected = span.count < delivery_limit
             self._write_dead_letters(window, window.spans)
+        else:  # a count would be that of a deleted group with the same name
+            self._leader.given_up.counts.pop(self.key, None)
         self._broker.waiting.stir(self)
 
     def enter_epoch(self) -> bool:
@@ -216,12 +218,19 @@ class SharePartition(WatchKey):
                 window.roll_back(spans)
                 self._leader.wake_at(self, window.next_deadline_ms())
             else:
+                self._count_given_up(spans)
                 self._count_missing_letters(spans)
                 window.commit(spans)
                 self._write_dead_letters(window, spans)
         self._broker.waiting.stir(self)
         if done is not None:
             done(_error_for_members(answer) if answer.code else None)
+
+    def _count_given_up(self, spans: list[RecordSpan]) -> None:
+        """Report the records whose last permitted delivery has just failed."""
+        ended = (span for span in spans if span.state == ACQUIRED and span.pending in (ARCHIVING, ARCHIVED))
+        if ranges := [(span.first, span.last) for span in ended if span.has_failed and not span.is_rejected]:
+            self._leader.given_up.add(self.key, self.replica.topic, ranges, self._broker.clock())
 
     def _count_missing_letters(self, spans: list[RecordSpan]) -> None:
         """Report the failed records that are about to be archived without the state "archiving"."""

@@ -7,6 +7,7 @@ from heapq import heappop, heappush
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partition_lookup import replica_of
+from logctl.engine.broker.shares.leader.given_up import GivenUpLedger
 from logctl.engine.broker.shares.leader.partition import IDLE_MS, OnStored, SharePartition
 from logctl.engine.broker.shares.leader.sessions import PartitionId, ShareSession, ShareSessions
 from logctl.engine.broker.shares.leader.spans import RENEW, DeliveryRules, WindowSnapshot
@@ -65,6 +66,7 @@ class ShareLeader:
         self.loaded_keys: set[SharePartitionKey] = set()
         """The share partitions whose state this process may have written."""
         self.totals = ShareTotals()
+        self.given_up = GivenUpLedger(lambda message: broker.log_event("shares", message))
         self._timers: list[tuple[int, SharePartitionKey]] = []
         """A heap. An entry counts while its time is the partition's `timer_ms`; keys keep no partition in memory."""
         self._ticked_ms = now_ms
@@ -177,6 +179,7 @@ class ShareLeader:
 
     def tick(self, now_ms: int) -> None:
         self._ticked_ms = now_ms
+        self.given_up.tick(now_ms)
         while self._timers and self._timers[0][0] <= now_ms:
             due_ms, key = heappop(self._timers)
             partition = self.partitions.get(key)
@@ -188,6 +191,8 @@ class ShareLeader:
         """A produce request on the fast path can make a waiting fetch acquire records, and the server asks for no new
         deadline then. So with sessions the deadline is never further away than the shortest lock."""
         deadlines_ms = [due_ms for due_ms, _ in self._timers[:1]]
+        if (log_ms := self.given_up.next_deadline_ms()) is not None:
+            deadlines_ms.append(log_ms)
         if self.sessions:
             deadlines_ms.append(self._ticked_ms + _SHORTEST_LOCK_MS)
         return min(deadlines_ms, default=None)
