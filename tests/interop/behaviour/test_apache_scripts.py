@@ -130,6 +130,7 @@ def test_partitions_that_the_cluster_refuses_are_reported_as_by_apache(
     def is_cordoned() -> bool:
         return run(*create, f"mv-partly-{next(numbers)}", "--replica-assignment", "3").code != 0
 
+    cluster.settle()  # the first call creates a topic on every broker, which the cordon would prevent
     assert run(*alter, "--add-config", "cordoned.log.dirs=*").code == 0
     try:
         wait_until(is_cordoned, "the cordon")
