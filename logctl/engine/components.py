@@ -185,7 +185,7 @@ class NodeComponents:
         )
 
     def _prepare_metadata_truncation(self, offset: int) -> str | None:
-        from logctl.engine.broker.metadata.lost_history import prepare_truncation
+        from logctl.engine.broker.partitions.lost_history import prepare_truncation
 
         return prepare_truncation(self.metadata, self.directories, self._new_uuid, offset)
 

@@ -108,7 +108,9 @@ class BrokerLifecycle:
         if self._in_flight or now_ms < self._due_ms or self._metadata.leader_id < 0:
             return
         if self.stage is Stage.REGISTERING:
-            if self._metadata.high_watermark:  # the node has accepted the quorum's history (`lost_history.py`)
+            if (
+                self._metadata.high_watermark
+            ):  # the node has accepted the quorum's history (`partitions/lost_history.py`)
                 self._ask(self._registration, self._registered)
             else:
                 self._due_ms = now_ms + _POLL_MS
