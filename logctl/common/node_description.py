@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Final
 
-from logctl.common.atomic_write import atomic_write
+from logctl.common.reserve_file import write_with_reserve
 
 DESCRIPTION: Final = ".logctl-node.json"
 
@@ -45,7 +45,7 @@ def publish(node: LocalNode) -> None:
     described = asdict(node)
     if node.metrics_address is None:
         del described["metrics_address"]  # earlier releases cannot read a description with this field
-    atomic_write(Path(node.log_dir) / DESCRIPTION, json.dumps(described), 0o600)
+    write_with_reserve(Path(node.log_dir) / DESCRIPTION, json.dumps(described))
 
 
 def withdraw(node: LocalNode) -> None:

@@ -31,6 +31,7 @@ from logctl.engine.broker.partitions.log_loader import LogSettings as LogRules
 from logctl.engine.broker.partitions.pending_writes import Appends
 from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
 from logctl.engine.broker.partitions.replica_manager import ReplicaManager
+from logctl.engine.broker.partitions.space_watch import SpaceWatch
 from logctl.engine.broker.replication.fetcher import FetchLimits
 from logctl.engine.broker.wall_clock import WallClock
 from logctl.engine.config import dynamic_settings
@@ -228,6 +229,7 @@ class NodeComponents:
             DirectoryWatch(broker, self.directories, reopenings or Reopenings(), on_reopen=on_reopen, on_fatal=on_fatal)
         )
         broker.components.on_disk_fault = watch.close_after
+        broker.components.add(SpaceWatch(broker, self.directories))
 
         def unfenced() -> None:
             watch.on_unfenced()

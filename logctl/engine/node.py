@@ -15,6 +15,7 @@ open files, tunes the garbage collector and handles signals.
 
 from __future__ import annotations
 
+import errno
 import gc
 import os
 import resource
@@ -243,7 +244,10 @@ class NodeProcess:
             diary=self._node_log_path,
             metrics_address=self._monitor.address if self._monitor else None,
         )
-        publish(self._description)
+        try:
+            publish(self._description)
+        except OSError as error:
+            raise DiskFault("Writing to", self._description.log_dir, error.errno or errno.EIO) from None
 
     def serve(self, on_reopened: Callable[[], None] = lambda: None) -> None:
         """Serve until the node is stopped, in order. Raises LogctlError when it could not go on."""

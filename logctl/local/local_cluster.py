@@ -18,8 +18,8 @@ from itertools import chain, count
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
+from logctl.common.reserve_file import write_with_reserve
 from logctl.local.local_nodes import read_properties
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 from logctl.local.start_options import forget_node
@@ -156,4 +156,4 @@ def identity_of(log_dir: Path) -> dict[str, Any] | None:
 
 def _write(path: Path, document: dict[str, Any]) -> None:
     mode = path.stat().st_mode & 0o777 if path.exists() else 0o600
-    atomic_write(path, json.dumps(document, indent=2) + "\n", mode)
+    write_with_reserve(path, json.dumps(document, indent=2) + "\n", mode)

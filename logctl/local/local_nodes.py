@@ -26,10 +26,10 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from logctl.common import folders
-from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.node_description import DESCRIPTION, LocalNode
 from logctl.common.process_lock import lock_holder
+from logctl.common.reserve_file import write_with_reserve
 from logctl.local.node_engines import APACHE_FOLDER, engine_of, load_engines
 
 APACHE_PREFIX: Final = ".logctl-apache."
@@ -233,7 +233,7 @@ def wait_for_end(node: LocalNode, timeout_s: float) -> None:
 
 def write_private(path: Path, text: str) -> None:
     """Write a file with access for its owner only, since settings may hold passwords. Atomic."""
-    atomic_write(path, text, 0o600)
+    write_with_reserve(path, text)
 
 
 def read_properties(path: Path) -> dict[str, str]:

@@ -13,8 +13,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
+from logctl.common.reserve_file import write_with_reserve
 
 ENGINE_NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
 ENGINES: Final = tuple(ENGINE_NAMES)
@@ -101,7 +101,7 @@ def save_engines(folder: Path, engines: NodeEngines) -> None:
     """Raises OperationFailed."""
     path = folder / ENGINES_FILE
     try:
-        atomic_write(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n", 0o600)
+        write_with_reserve(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n")
     except OSError as error:
         message = f"cannot save each node's engine (logctl or Apache Kafka) in {path}: {error.strerror}"
         raise OperationFailed(message) from error

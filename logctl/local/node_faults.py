@@ -8,12 +8,8 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from logctl.common.node_description import LocalNode
+from logctl.common.reserve_file import FREE_SPACE_HINT, reserved_bytes
 from logctl.local.node_logs import log_file
-
-FREE_SPACE_HINT: Final = (
-    "enlarge the disk volume, move other programs' data off it, or remove folders named *-stray; otherwise leave "
-    "Kafka's data folders untouched"
-)
 
 _FULL_SHARE: Final = 0.05
 _FULL_BYTES: Final = 256 << 20
@@ -48,8 +44,11 @@ def faults_of(nodes: Iterable[LocalNode]) -> dict[int, NodeFault]:
 
 
 def full_volume(node: LocalNode) -> str:
-    """'the disk is full (0 MiB free in /data)' if a log directory has almost no space left; otherwise empty."""
+    """'the disk is full (0 MiB free in /data)' if a log directory has almost no space left; otherwise empty.
+    A node of logctl runs on a full volume while it has a reserve file."""
     for log_dir in dict.fromkeys((node.log_dir, *node.log_dirs)):
+        if node.engine == "logctl" and reserved_bytes(log_dir):
+            continue
         try:
             volume = os.statvfs(log_dir)
         except OSError:

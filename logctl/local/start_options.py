@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.common.metrics_listener import SETTING, parse_address
 from logctl.common.private_folders import make_private_folder
+from logctl.common.reserve_file import FREE_SPACE_HINT, NO_SPACE
 from logctl.common.shorthands import with_synonyms
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import write_private
@@ -163,7 +164,8 @@ def save(folder: Path, options: StartOptions) -> None:
         make_private_folder(folder)
         write_private(path, json.dumps(said, indent=2) + "\n")
     except OSError as error:
-        raise OperationFailed(f"cannot save the nodes' start options in {path}: {error.strerror}") from error
+        hint = FREE_SPACE_HINT if error.errno in NO_SPACE else ""
+        raise OperationFailed(f"cannot save the nodes' start options in {path}: {error.strerror}", hint) from error
 
 
 def forget_node(folder: Path, node_id: int) -> None:

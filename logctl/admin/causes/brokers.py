@@ -134,7 +134,7 @@ def _broker_down(
 
 
 def _log_dir_fault(view: ClusterView, broker: int) -> LogDirFault | None:
-    return next((fault for fault in view.storage_faults.log_dirs if fault.broker == broker), None)
+    return next((fault for fault in view.storage_faults.log_dirs if fault.broker == broker and not fault.is_full), None)
 
 
 def _state(evidence: Evidence, broker: int) -> str:

@@ -1,4 +1,4 @@
-"""The cause for a volume that is nearly full, or will be full soon."""
+"""The cause for a volume that is full or nearly full, or will be full soon."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ from logctl.admin.causes.evidence import Evidence, LocalRetention, RetentionRule
 from logctl.admin.causes.model import Cause, brokers_text, cause
 from logctl.admin.causes.volumes import FillingVolume, filling_volumes
 from logctl.admin.listings.units import duration_text, rate_text, size_text
-from logctl.local.node_faults import FREE_SPACE_HINT
+from logctl.admin.nodes.findings import HealthFinding
+from logctl.common.reserve_file import FREE_SPACE_HINT
 
 _IMMINENT_S: Final = 600.0
 _QUOTA_WORKS_MS: Final = 90_000
@@ -20,13 +21,55 @@ _NOTABLE_SHARE: Final = 0.01
 
 
 def disk_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
+    full = {(fault.broker, fault.path) for fault in evidence.view.storage_faults.log_dirs if fault.is_full}
     for volume in filling_volumes(evidence):
-        yield _disk_filling(evidence, volume, unexplained)
+        is_full = any((directory.broker, directory.path) in full for directory in volume.directories)
+        yield (_disk_full if is_full else _disk_filling)(evidence, volume, unexplained)
+
+
+def _take_findings(volume: FillingVolume, unexplained: Unexplained) -> list[HealthFinding]:
+    paths = {(f"broker {entry.broker}", entry.path) for entry in volume.directories}
+    return unexplained.take(lambda finding: (finding.subject, finding.log_dir) in paths)
+
+
+def _disk_full(evidence: Evidence, volume: FillingVolume, unexplained: Unexplained) -> Cause:
+    """Return the cause for a volume on which logctl's nodes refuse records. They apply retention at once there."""
+    findings = _take_findings(volume, unexplained)
+    if _are_only_full_brokers_behind(evidence):
+        findings += unexplained.take_check("under-replicated", "at-min-isr", "under-min-isr", "no-preferred-leader")
+    volume = volume._replace(topic_rate=0.0)  # a quota for producers would free nothing
+    retention = evidence.retention.get(volume.topic or "")
+    if volume.topic is None:
+        hint = FREE_SPACE_HINT
+    elif retention is not None and (retention.local is not None or not retention.deletes):
+        hint = _hint(evidence, volume)
+    else:
+        hint = (
+            f"`logctl topic trim {volume.topic} --to-latest`, a shorter retention.ms, or `logctl topic delete` deletes "
+            "records and frees their space within seconds; to keep the records, enlarge the volume"
+        )
+    return cause(
+        "disk-filling",
+        "critical",
+        f"broker {volume.brokers[0]}",
+        f"Disk full ({brokers_text(volume.brokers)})",
+        f"the volume accepts no records, but reads and consumer groups go on; {_culprit_text(volume)}",
+        hint=hint,
+        effects=effects_of(findings),
+        remedies=disk_remedies(evidence, volume),
+        variant=volume.directories[0].path,
+    )
+
+
+def _are_only_full_brokers_behind(evidence: Evidence) -> bool:
+    full = {fault.broker for fault in evidence.view.storage_faults.log_dirs if fault.is_full}
+    partitions = (partition for topic in evidence.view.topics.values() for partition in topic.partitions)
+    behind = {broker for partition in partitions for broker in partition.replicas if broker not in partition.isr}
+    return bool(behind) and behind <= full
 
 
 def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexplained) -> Cause:
-    paths = {(f"broker {entry.broker}", entry.path) for entry in volume.directories}
-    found = unexplained.take(lambda finding: (finding.subject, finding.log_dir) in paths)
+    found = _take_findings(volume, unexplained)
     is_late = is_retention_late(evidence, volume) and not volume.paused_s
     obstacle = "" if _is_freeing(volume) else retention_obstacle(evidence, volume)
     late = "; at the current write rate, the disk fills before retention frees space" if is_late else ""
@@ -125,7 +168,7 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
         delay = duration_text(retention.delay_ms)
         return f"retention may take {delay} to free space: first slow down or stop the producers, then lower retention"
     delay = "" if retention is None else f" (frees space within {duration_text(retention.delay_ms)})"
-    return f"a full volume stops the broker: shorten the retention{delay}, move replicas, or enlarge the volume"
+    return f"a full volume accepts no records: shorten the retention{delay}, move replicas, or enlarge the volume"
 
 
 def _tiered_hint(topic: str, local: LocalRetention, *, is_late: bool) -> str:

@@ -69,16 +69,16 @@ def _full(view: ClusterView, one: BrokerLogDir, share: float, limits: HealthThre
             FindingSeverity.INFO, subject, f"{sentence}, but has ample room for the cluster's data", log_dir=one.path
         )
     severity = FindingSeverity.CRITICAL if share >= limits.critical_share else FindingSeverity.WARNING
-    hint = "a full volume stops the broker: shorten retention, move replicas, or enlarge the volume"
+    hint = "a full volume accepts no records: shorten retention, move replicas, or enlarge the volume"
     return finding_of(severity, subject, sentence, hint, log_dir=one.path)
 
 
 def offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     yield from _not_looked_at(view)
     faults = {(fault.broker, fault.path): fault for fault in view.storage_faults.log_dirs}
-    yield from (
-        finding_of(FindingSeverity.CRITICAL, f"broker {one.broker}", one.sentence, one.hint) for one in faults.values()
-    )
+    for fault in faults.values():
+        finding = finding_of(FindingSeverity.CRITICAL, f"broker {fault.broker}", fault.sentence, fault.hint)
+        yield finding._replace(log_dir=fault.path) if fault.is_full else finding
     for broker, directories in sorted(view.log_dirs.items()):
         for one in directories:
             if one.error is not None and (broker, one.path) not in faults:

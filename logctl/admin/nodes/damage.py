@@ -124,17 +124,19 @@ class LogDamage(NamedTuple):
 
 
 class LogDirFault(NamedTuple):
-    """A log directory that is closed, or refuses writes."""
+    """A log directory that is closed, or refuses writes. `is_full`: it refuses only producers' records."""
 
     broker: int
     path: str
     is_closed: bool
     description: str
     remedy: str
+    is_full: bool = False
 
     @property
     def sentence(self) -> str:
-        state = "is offline, and so are its replicas" if self.is_closed else "refuses writes"
+        refusal = "refuses producers' records" if self.is_full else "refuses writes"
+        state = "is offline, and so are its replicas" if self.is_closed else refusal
         return f"log directory {self.path} {state}: {self.description}"
 
     @property
@@ -176,7 +178,7 @@ def read_storage_faults(
     gathered = describe_damage(cluster, {broker: cluster.address(broker) for broker in brokers}, deadline)
     running = describe_damage(cluster, fenced, deadline.at_most(_FENCED_PATIENCE_S)).answers if fenced else {}
     log_dirs = tuple(
-        LogDirFault(broker, one.log_dir, one.is_closed, one.description, one.hint)
+        LogDirFault(broker, one.log_dir, one.is_closed, one.description, one.hint, one.is_full)
         for broker, response in sorted({**running, **gathered.answers}.items())
         for one in response.log_dirs
     )

@@ -26,9 +26,10 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
+from logctl.common.reserve_file import FREE_SPACE_HINT
 from logctl.local import local_nodes
 from logctl.local.local_cluster import load_layout
-from logctl.local.node_faults import FREE_SPACE_HINT, full_volume
+from logctl.local.node_faults import full_volume
 from logctl.local.reporter import Reporter, ShowLine
 from logctl.local.start_flags import StartFlags
 

@@ -240,10 +240,10 @@ class Broker:
         if self.isr_manager is not None:
             self.isr_manager.heard(broker_id, wait_ms)
 
-    def note_follower(self, replica: Replica, broker_id: int) -> None:
+    def note_follower(self, replica: Replica, broker_id: int, *, is_full: bool) -> None:
         """A follower has fetched from a replica that this node leads."""
         if self.isr_manager is not None:
-            self.isr_manager.noted(replica, broker_id)
+            self.isr_manager.noted(replica, broker_id, is_full=is_full)
 
     @property
     def image(self) -> Image:

@@ -2,6 +2,8 @@
 
 A leader knows which followers keep up; the controller knows which brokers are unfenced, and their epochs. So a leader
 proposes a change of the partition's current state, and the controller accepts it or answers why not.
+
+Unlike in Apache Kafka, a leader may propose a set without itself, as it does on a full disk. Another member leads then.
 """
 
 from __future__ import annotations
@@ -72,7 +74,7 @@ def _alter(
 def _partition_response(
     number: int, broker_id: int, after: PartitionRegistration
 ) -> AlterPartitionResponsePartitionData:
-    """A reassignment that this change completes may replace the leader, which gets an error then."""
+    """The change, or a reassignment that it completes, may replace the leader, which gets an error then."""
     if after.leader != broker_id:
         return AlterPartitionResponsePartitionData(partition_index=number, error_code=errors.NEW_LEADER_ELECTED)
     return AlterPartitionResponsePartitionData(
@@ -126,9 +128,9 @@ def _check_members(
     members = list(isr)
     sane = len(set(members)) == len(members) and set(members) <= set(partition.replicas)
     recovering = wanted.leader_recovery_state == RECOVERING
-    if not sane or partition.leader not in members or wanted.leader_recovery_state not in (SOUND, RECOVERING):
+    if not sane or not members or wanted.leader_recovery_state not in (SOUND, RECOVERING):
         raise WireError(errors.INVALID_REQUEST)
-    if recovering and (len(members) > 1 or partition.leader_recovery_state == SOUND):
+    if recovering and (members != [partition.leader] or partition.leader_recovery_state == SOUND):
         raise WireError(errors.INVALID_REQUEST)
 
 

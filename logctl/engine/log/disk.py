@@ -7,7 +7,10 @@ The log relies on this, and nothing more: bytes written to a file are durable af
 created, renamed or removed is so durably after `sync_dir` of its directory returned; `write_file` with `durable`
 replaces a file as a whole or not at all. A file stays readable through an open `File` after it was renamed or removed,
 and its descriptor is closed with the last reference to the `File`: so slices handed to senders and flushes in another
-thread keep what they use.
+thread keep what they use. A DiskFault that is kept must be `detached`, because its traceback refers to files too.
+
+On a full volume, a write takes its space from the reserve file of its log directory (`common/reserve_file.py`), and
+removed segments are closed whatever still refers to them (`OpenFiles.close_removed`).
 """
 
 from __future__ import annotations
@@ -18,18 +21,21 @@ import os
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from typing import Any, Protocol
 
 from logctl.common.errors import LogctlError
 from logctl.common.fsync import fsync
 from logctl.common.private_folders import make_log_directory
+from logctl.common.reserve_file import NO_SPACE, fill_reserve, reserved_bytes, with_reserve
 
 Buffer = bytes | bytearray | memoryview
 
 _BUFFERS_PER_CALL = 1000  # the kernel takes 1,024 at once
 _READ_BYTES = 64 << 10
 _NOT_WRITABLE = (errno.EROFS, errno.EPERM, errno.EACCES)
+CLEANED = ".cleaned"
+"""The suffix of the output of compaction, which gets no space from the reserve file: a segment would take all of it."""
 
 
 class DiskFault(LogctlError):
@@ -40,10 +46,15 @@ class DiskFault(LogctlError):
         self.operation = operation
         self.path = path
         self.code = code
+        self._reason = reason
+
+    def detached(self) -> DiskFault:
+        """Return a copy without the traceback, whose frames would keep files open after their removal."""
+        return DiskFault(self.operation, self.path, self.code, self.hint, self._reason)
 
     @property
     def is_full(self) -> bool:
-        return self.code in (errno.ENOSPC, errno.EDQUOT)
+        return self.code in NO_SPACE
 
     @property
     def lacks_descriptors(self) -> bool:
@@ -107,6 +118,8 @@ class Disk(Protocol):
     def space(self, path: str) -> tuple[int, int]:
         """(size, free) of the volume that a path lies on, in bytes."""
 
+    def reserved_bytes(self, log_dir: str) -> int: ...
+    def fill_reserve(self, log_dir: str, size_bytes: int) -> None: ...
     def read_file(self, path: str) -> bytes: ...
     def write_file(self, path: str, data: bytes, durable: bool = True) -> None:
         """Replace the file as a whole. Without `durable` a power failure may leave it old, new, empty or torn."""
@@ -119,7 +132,7 @@ class Disk(Protocol):
 class RealFile:
     """A descriptor, closed with the last reference to the object."""
 
-    __slots__ = ("_fd", "path")
+    __slots__ = ("__weakref__", "_fd", "path")
 
     def __init__(self, fd: int, path: str) -> None:
         self._fd = fd
@@ -150,6 +163,14 @@ class RealFile:
             else:
                 written = 0
             self._write_rest(buffers, position, written)
+        except OSError as error:
+            if error.errno not in NO_SPACE or self.path.endswith(CLEANED):
+                raise _fault("Writing to", self.path, error) from None
+            self._write_with_reserve(buffers, position)
+
+    def _write_with_reserve(self, buffers: Sequence[Buffer], position: int) -> None:
+        try:
+            with_reserve(self.path, sum(map(len, buffers)), partial(self._write_rest, buffers, position, 0))
         except OSError as error:
             raise _fault("Writing to", self.path, error) from None
 
@@ -197,6 +218,21 @@ class RealFile:
     def send_to(self, sock: Any, position: int, length: int) -> int:
         return os.sendfile(sock.fileno(), self._fd, position, length)
 
+    @property
+    def is_removed(self) -> bool:
+        try:
+            return not os.fstat(self._fd).st_nlink
+        except OSError:
+            return False
+
+    def revoke(self) -> None:
+        """Close the file while other threads may use it: their reads fail from now on, and their flushes succeed. The
+        descriptor then refers to the log directory, so that no other file gets its number."""
+        log_dir = os.path.dirname(os.path.dirname(self.path))
+        with suppress(OSError):
+            stand_in = RealFile(os.open(log_dir, os.O_RDONLY | os.O_DIRECTORY), log_dir)
+            os.dup2(stand_in.fileno(), self._fd, inheritable=False)
+
     def close(self) -> None:
         fd, self._fd = self._fd, -1
         if fd >= 0:
@@ -233,8 +269,9 @@ class RealDisk:
     """The file systems of this machine."""
 
     def open(self, path: str, create: bool = False) -> File:
+        flags = os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if create else 0)
         try:
-            return RealFile(os.open(path, os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if create else 0), 0o600), path)
+            return RealFile(with_reserve(path, 0, partial(os.open, path, flags, 0o600)), path)
         except OSError as error:
             if error.errno in _NOT_WRITABLE and not create:
                 with suppress(OSError):
@@ -243,7 +280,7 @@ class RealDisk:
 
     def mkdirs(self, path: str) -> None:
         try:
-            make_log_directory(path)
+            with_reserve(path, 0, partial(make_log_directory, path))
         except OSError as error:
             raise _fault("Creating the directory", path, error) from None
 
@@ -256,7 +293,7 @@ class RealDisk:
 
     def rename(self, source: str, target: str) -> None:
         try:
-            os.rename(source, target)
+            with_reserve(target, 0, partial(os.rename, source, target))
         except OSError as error:
             raise _fault("Renaming", source, error) from None
 
@@ -297,6 +334,15 @@ class RealDisk:
             raise _fault("Checking the disk space of", path, error) from None
         return volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize
 
+    def reserved_bytes(self, log_dir: str) -> int:
+        return reserved_bytes(log_dir)
+
+    def fill_reserve(self, log_dir: str, size_bytes: int) -> None:
+        try:
+            fill_reserve(log_dir, size_bytes)
+        except OSError as error:
+            raise _fault("Reserving space in", log_dir, error) from None
+
     def read_file(self, path: str) -> bytes:
         try:
             fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)  # a file object costs four more system calls
@@ -309,7 +355,8 @@ class RealDisk:
 
     def write_file(self, path: str, data: bytes, durable: bool = True) -> None:
         temporary = path + ".tmp"
-        try:
+
+        def replace() -> None:
             fd = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
             try:
                 rest = memoryview(data)
@@ -320,6 +367,9 @@ class RealDisk:
             finally:
                 os.close(fd)
             os.rename(temporary, path)
+
+        try:
+            with_reserve(path, len(data), replace)
         except OSError as error:
             raise _fault("Writing", path, error) from None
         if durable:

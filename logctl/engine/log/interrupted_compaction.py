@@ -14,10 +14,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from logctl.engine.log.disk import Disk
+from logctl.engine.log.disk import CLEANED, Disk
 from logctl.engine.log.scan import Scanner
 
-CLEANED: Final = ".cleaned"
 SWAP: Final = ".swap"
 _LOG_SWAP: Final = ".log.swap"
 _OF_A_SEGMENT: Final = (".log", ".index", ".timeindex", ".txnindex")

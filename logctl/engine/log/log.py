@@ -336,7 +336,7 @@ class Log:
     def fence(self, fault: DiskFault) -> None:
         """The disk cannot be trusted with this log any more (a flush failed): appends answer KAFKA_STORAGE_ERROR."""
         if self.failed is None:
-            self.failed = fault
+            self.failed = fault.detached()
             if self.on_fenced is not None:
                 self.on_fenced(self)
 

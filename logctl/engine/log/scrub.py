@@ -8,7 +8,7 @@ are suspicions only, because the log may have changed meanwhile: `checks.py` con
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.engine.log import index, producer_snapshot, transaction_index
@@ -86,7 +86,7 @@ class Scrub:
         self._producers: ProducerStates | None = None
         """As of the current segment's base, if a snapshot has them."""
 
-    def steps(self) -> Iterator[int | SegmentFindings]:
+    def steps(self) -> Generator[int | SegmentFindings, None, None]:
         """Yields the bytes that each step has read, and the findings after each segment. Raises DiskFault."""
         sizes = self.plan.sizes
         if sizes is None:

@@ -21,6 +21,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from copy import deepcopy
 from typing import Final
+from weakref import WeakSet
 
 from logctl.engine.log import index
 from logctl.engine.log.checkpoints import set_aside
@@ -49,6 +50,8 @@ class OpenFiles:
         self._limit = limit or self._budget.limit // 4
         self._files: dict[Segment, File] = {}
         """By segment, because a later log may have the same paths."""
+        self._released: WeakSet[RealFile] = WeakSet()
+        """The files that have left `_files`, and are still in use elsewhere."""
         self.notes: list[str] = []
         """Sentences for the node's log about index files that a lookup has missed. The owner may clear them."""
 
@@ -60,7 +63,7 @@ class OpenFiles:
             is_scarce = isinstance(file, RealFile) and file.fileno() >= self._budget.cached_files_end
             limit = min(self._limit, self._budget.reserve // 2 + 1) if is_scarce else self._limit
             while len(self._files) >= limit:
-                del self._files[next(iter(self._files))]
+                self.forget(next(iter(self._files)))
         self._files[segment] = file
         return file
 
@@ -72,7 +75,14 @@ class OpenFiles:
 
     def forget(self, segment: Segment) -> None:
         """Its file is renamed or removed, or not needed any more."""
-        self._files.pop(segment, None)
+        if isinstance(file := self._files.pop(segment, None), RealFile):
+            self._released.add(file)
+
+    def close_removed(self) -> None:
+        """Free the space of removed segments that are still in use, for example by a response to a stalled client."""
+        for file in list(self._released):
+            if file.is_removed:
+                file.revoke()
 
     def __len__(self) -> int:
         return len(self._files)

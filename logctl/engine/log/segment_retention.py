@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from logctl.engine.log import retention
 from logctl.engine.log.config import LogConfig
-from logctl.engine.log.disk import DiskFault
-from logctl.engine.log.interrupted_compaction import CLEANED, SWAP
+from logctl.engine.log.disk import CLEANED, DiskFault
+from logctl.engine.log.interrupted_compaction import SWAP
 from logctl.engine.log.segment import SUFFIXES, Segment
 
 if TYPE_CHECKING:
@@ -168,6 +168,10 @@ class SegmentRetention:
     def purge_due_ms(self) -> int | None:
         """When the next renamed file may be removed, if there is one."""
         return self._trash[0][0] if self._trash else None
+
+    def end_delays(self) -> None:
+        """Let the next `purge_deleted` remove all renamed files."""
+        self._trash = [(0, path) for _, path in self._trash]
 
     def purge_deleted(self, now_ms: int) -> None:
         """Remove files renamed to `*.deleted` whose file.delete.delay.ms has passed, or began before the clock was set

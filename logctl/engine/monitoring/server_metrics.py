@@ -83,7 +83,11 @@ def of_disks(directories: Sequence[LogDir]) -> list[Family]:
     """Not on the loop: a failing disk may take long to answer."""
     free = Family("logctl_log_dir_free_bytes", "gauge", "Free bytes on the log directory's volume.", ("log_dir",))
     total = Family("logctl_log_dir_size_bytes", "gauge", "Size in bytes of the log directory's volume.", ("log_dir",))
+    full = Family("logctl_log_dir_full", "gauge", "1 while producers are refused for lack of space.", ("log_dir",))
+    reserve = Family("logctl_log_dir_reserve_bytes", "gauge", "Bytes left in the reserve file.", ("log_dir",))
     for directory in directories:
+        full.add(int(directory.space.is_full), directory.path)
+        reserve.add(None if directory.failed else directory.space.reserved_bytes, directory.path)
         try:
             total_bytes, free_bytes = (None, None) if directory.failed else directory.disk.space(directory.path)
         except DiskFault:
@@ -91,10 +95,12 @@ def of_disks(directories: Sequence[LogDir]) -> list[Family]:
         free.add(free_bytes, directory.path)
         total.add(total_bytes, directory.path)
     read_bytes, written_bytes = disk_bytes()
-    offline = sum(directory.failed or directory.fault is not None for directory in directories)
+    offline = sum(directory.failed or directory.is_full or directory.fault is not None for directory in directories)
     return [
         free,
         total,
+        full,
+        reserve,
         Family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Faulty log directories.").add(offline),
         Family("kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Disk bytes read by this node.").add(
             read_bytes

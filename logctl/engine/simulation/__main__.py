@@ -12,6 +12,7 @@ import traceback
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.full_volumes import FullVolumeSimulation
 from logctl.engine.simulation.power_cuts import PowerCutSimulation
 from logctl.engine.simulation.shares import ShareSimulation
 from logctl.engine.simulation.single_node import SingleNodeSimulation
@@ -21,16 +22,18 @@ from logctl.engine.simulation.transactions import TransactionSimulation
 
 EVENTS = 150
 MINUTES = 1.0
-WORKLOADS = ("shares", "tiering", "transactions", "storage")
+WORKLOADS = ("shares", "tiering", "full_volumes", "transactions", "storage")
 
 
 def new_world(
-    seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool, shares: bool
+    seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool, shares: bool, full_volumes: bool
 ) -> SimulatedCluster:
     if shares:
         return ShareSimulation(seed, nodes)
     if tiering:
         return TieringSimulation(seed, nodes)
+    if full_volumes:
+        return FullVolumeSimulation(seed, nodes)
     if transactions:
         return TransactionSimulation(seed, nodes)
     if storage:
@@ -74,6 +77,7 @@ def _parser() -> argparse.ArgumentParser:
         action="store_true",
         help="stop three simulated nodes at once, and return them intact, empty or from an old copy",
     )
+    parser.add_argument("--full-volumes", action="store_true", help="fill the volumes (implies --transactions)")
     parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the simulation trace")
     return parser
 

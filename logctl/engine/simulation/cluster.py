@@ -67,6 +67,8 @@ class SimulatedCluster:
     """How many of the nodes, the last ones, are brokers without a vote."""
     has_default_timeouts = False
     """Otherwise only every fourth seed has them."""
+    has_reserve = False
+    """Whether nodes keep space for a full disk. Without a reserve, full disks test the paths of failed writes."""
     down_s = (0.01, 3.0)
     """The shortest and the longest time between the end of a process and the next start."""
     turn_s = (0.02, 0.3)

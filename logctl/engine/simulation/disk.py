@@ -9,7 +9,7 @@ until the directory is synced. `crash` decides by the seed which pending changes
 
 `kill` ends the process only: what it wrote stays. `fail` injects one error of the operating system, `accident` errors
 that last, and `capacity_bytes` fills the disk, with a short write just before it is full. `end_after` ends the process,
-or the power, during a later change.
+or the power, during a later change. A reserve file is only a number of bytes, from which writes take what they lack.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any, NamedTuple
 
-from logctl.engine.log.disk import Buffer, DiskFault, File
+from logctl.engine.log.disk import CLEANED, Buffer, DiskFault, File
 
 _SECTOR_BYTES = 512
 _CHANGES = frozenset({"write", "sync", "rename", "remove", "truncate"})
@@ -134,6 +134,7 @@ class SimulatedDisk:
         self._safe_names: dict[str, _Inode] = {}
         self._pending_names: list[_NameChange | _Rename] = []
         self._failures: list[_Failure] = []
+        self._reserves: dict[str, int] = {}
         self._changes_left: int | None = None
         self._power_goes = False
         self._found: SimulatedDisk | None = None
@@ -190,7 +191,7 @@ class SimulatedDisk:
     def crash(self) -> SimulatedDisk:
         """A new disk with what survives a power failure."""
         survivor = SimulatedDisk(self.random, self.capacity_bytes)
-        survivor.now_ms = self.now_ms
+        survivor.now_ms, survivor._reserves = self.now_ms, dict(self._reserves)
         names = dict(self._safe_names)
         for change in self._pending_names[: self.random.randint(0, len(self._pending_names))]:
             change.apply(names)
@@ -268,7 +269,16 @@ class SimulatedDisk:
         return max(self.capacity_bytes - self.used_bytes(), 0)
 
     def used_bytes(self) -> int:
-        return sum(len(inode.seen) for inode in self._names.values())
+        return sum(len(inode.seen) for inode in self._names.values()) + sum(self._reserves.values())
+
+    def release_reserve(self, path: str, wanted_bytes: int) -> int:
+        """Shorten the reserve file of the log directory that holds `path`, and return by how much."""
+        for log_dir in _parents(path):
+            if log_dir in self._reserves and not path.endswith(CLEANED):
+                released_bytes = min(wanted_bytes, self._reserves[log_dir])
+                self._reserves[log_dir] -= released_bytes
+                return released_bytes
+        return 0
 
     # ---- the protocol ----
 
@@ -323,6 +333,14 @@ class SimulatedDisk:
     def space(self, path: str) -> tuple[int, int]:
         size = 1 << 60 if self.capacity_bytes is None else self.capacity_bytes
         return size, min(self.room(), size)
+
+    def reserved_bytes(self, log_dir: str) -> int:
+        return self._reserves.get(log_dir, 0)
+
+    def fill_reserve(self, log_dir: str, size_bytes: int) -> None:
+        if size_bytes - self.reserved_bytes(log_dir) > self.room():
+            raise DiskFault("Reserving space in", log_dir, errno.ENOSPC)
+        self._reserves[log_dir] = size_bytes
 
     def read_file(self, path: str) -> bytes:
         self.check("descriptor", path)
@@ -396,6 +414,8 @@ class SimulatedFile:
             self._write(data[: self._disk.random.randint(0, len(data))], position)
             raise
         room = self._disk.room() + max(len(self._inode.seen) - position, 0)
+        if room < len(data):
+            room += self._disk.release_reserve(self.path, len(data) - room)
         self._write(data[:room], position)
         if room < len(data):
             raise DiskFault("Writing to", self.path, errno.ENOSPC)

@@ -45,6 +45,7 @@ class MachineContext(Protocol):
     trace: Trace
     ledger: ClientLedger
     settings: Mapping[str, str]
+    has_reserve: bool
     features: Mapping[str, int]
 
     @property
@@ -77,7 +78,7 @@ class Machine:
         self._skew_ms = random.choice((0, 0, 30, 5000)) * random.choice((-1, 1))
         self.clock = MachineClock(world.loop, world.seed, node_id, self._pace, self._skew_ms)
         self.clock.step_at_random(lambda: world.recovering, self._note)
-        self._settings = self._choose_settings(voters)
+        self.settings = self._choose_settings(voters)
         self._live: dict[str, Any] = {}
         self._compared = False
         self._reopenings = Reopenings()
@@ -116,13 +117,13 @@ class Machine:
 
     def _format(self) -> None:
         self.disk.mkdirs("/data")
-        for path in self._settings.log_dirs:
+        for path in self.settings.log_dirs:
             self.disk.mkdirs(path)
         self.disk.sync_dir("")
         self.disk.sync_dir("/data")
         format_directories(
             self.disk,
-            self._settings.log_dirs,
+            self.settings.log_dirs,
             cluster_id=CLUSTER,
             node_id=self.node_id,
             new_uuid=self._world.new_uuid,
@@ -170,7 +171,7 @@ class Machine:
                 self._world.loop,
                 Random(self._random.random()),
                 self.disk,
-                self._settings,
+                self.settings,
                 new_uuid=self._world.new_uuid,
                 clock=self.clock,
                 log_event=self._log_event,
@@ -180,6 +181,7 @@ class Machine:
                 bucket=self.bucket,
                 on_reopen=partial(self.later, 0, partial(self._end_if_idle, "reopen")),
                 reopenings=self._reopenings,
+                has_reserve=self._world.has_reserve,
             )
             self.node.server.after_tick = self._ticked
             if not self.node.parts.is_clustered:
@@ -291,7 +293,7 @@ class Machine:
         system."""
         if self.node is not None:
             self.end("power")
-        for path in self._settings.log_dirs:
+        for path in self.settings.log_dirs:
             for folder in folders:
                 self.disk.lose(f"{path}/{folder}")
         self._live = {}

@@ -18,6 +18,7 @@ from logctl.engine.broker.jobs import PooledJob
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.directory_watch import Reopenings
+from logctl.engine.broker.partitions.disk_space import DiskSpace
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.broker.request import BROKER_LANES
@@ -216,6 +217,13 @@ class SimulatedScrubJobs:
         self._loop.call_later(self._random.random() * 0.05, step)
 
 
+class UnmeasuredSpace(DiskSpace):
+    """A volume without headroom and reserve file, so that a full disk makes any write fail."""
+
+    def measure(self, pending_bytes: int = 0, *, creates_reserve: bool = False) -> None:
+        pass
+
+
 class SimulatedNode:
     """A running process. `random` decides delays, partial writes and ids."""
 
@@ -235,11 +243,11 @@ class SimulatedNode:
         bucket: SimulatedBucket | None,
         on_reopen: Callable[[], None],
         reopenings: Reopenings,
+        has_reserve: bool,
     ) -> None:
         """Starts. Raises LogctlError, DiskFault, and ProcessEnds."""
         self.stopping = False
         self.serves_clients = False
-        """Whether it accepts clients."""
         self._loop = loop
         self._random = random
         self._process = ProcessLoop(loop, pace)
@@ -258,6 +266,8 @@ class SimulatedNode:
             wall=clock.wall,
             jitter=random.randrange,
         )
+        for directory in () if has_reserve else self.parts.directories:
+            directory.space = UnmeasuredSpace(directory)
         self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock.now_ms)
         self.server.begin(self._process, random, frozenset((BETWEEN_NODES,) if self.parts.is_clustered else ()))
         self._peers = self._connect_peers(dial, log_event)
@@ -276,7 +286,6 @@ class SimulatedNode:
             self.end()
             raise
         self._replace_threads()
-        self.server.tick_soon()
 
     def _replace_threads(self) -> None:
         self.parts.metadata.snapshots.run = self._snapshot_aside
@@ -284,6 +293,7 @@ class SimulatedNode:
         self.broker.scrubber.start(SimulatedScrubJobs(self._process, self._random, self.server))
         self.broker.cleaner.offsets_segment_bytes = _OFFSETS_SEGMENT_BYTES
         self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
+        self.server.tick_soon()
 
     def _connect_peers(self, dial: Dial, log_event: Callable[[str, str], None]) -> SimulatedPeers:
         settings = self.parts.settings
@@ -381,6 +391,8 @@ class SimulatedNode:
     @property
     def obstacle_to_writes(self) -> str:
         """Which directory or log accepts no writes; empty when all do."""
+        if full := [directory.path for directory in self.parts.directories if directory.is_full]:
+            return f"{full[0]} is full"
         faults = [one.fault for one in self.parts.directories]
         faults += [replica.log.failed for replica in self.broker.replicas if replica.awake]
         return next((fault.message for fault in (*faults, self.parts.metadata.log.failed) if fault is not None), "")

@@ -20,8 +20,7 @@ from contextlib import suppress
 from typing import IO, Any, Final, NamedTuple
 
 from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, CleaningStats, Round, advanced
-from logctl.engine.log.disk import DiskFault, RealDisk
-from logctl.engine.log.interrupted_compaction import CLEANED
+from logctl.engine.log.disk import CLEANED, DiskFault, RealDisk
 from logctl.engine.log.segment import OpenFiles
 from logctl.wire.errors import WireError
 

@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.reserve_file import RESERVE_FILE
 from logctl.engine.broker.metadata.loader import DIRECTORY
 from logctl.engine.broker.metadata.snapshots import BOOTSTRAP, OffsetAndEpoch, encode_snapshot
 from logctl.engine.broker.metadata.voter_records import NEWEST_KRAFT_VERSION, controls_of
@@ -199,7 +200,7 @@ _MARKERS: Final = frozenset({".gitkeep", ".gitignore", ".keep", ".DS_Store"})
 
 
 def _refuse_strange_files(disk: Disk, path: str) -> None:
-    strange = [name for name in _listing(disk, path) if name not in _HARMLESS | _MARKERS]
+    strange = [name for name in _listing(disk, path) if name not in {*_HARMLESS, *_MARKERS, RESERVE_FILE}]
     first = {OffsetAndEpoch(0, 0).file_name, f"{OffsetAndEpoch(0, 0).file_name}.tmp"}
     strange += [f"{DIRECTORY}/{name}" for name in _listing(disk, f"{path}/{DIRECTORY}") if name not in first]
     if strange:

@@ -31,6 +31,7 @@ class FaultyLogDir(Struct):
     is_closed: bool = field(BOOL, "0+")  # its replicas are offline; otherwise it only refuses writes
     description: str = field(STRING, "0+")  # the operation that fails, and why
     hint: str = field(STRING, "0+")  # what the operator can do
+    is_full: bool = field(BOOL, "0+", tag=0)  # it refuses only producers' records, for lack of space
 
 
 class StrayFolder(Struct):

@@ -3,7 +3,8 @@
 Served on the controller listener only. Version 3 names the members with the epochs of their brokers
 (KIP-903). The answer has the resulting state of each partition. FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION and
 NOT_CONTROLLER: the leader's or this controller's state is old. INELIGIBLE_REPLICA: a member is fenced, stopping, or was
-restarted. NEW_LEADER_ELECTED: the change completed a reassignment that removes the leader.
+restarted. NEW_LEADER_ELECTED: the change completed a reassignment that removes the leader, or the leader has proposed a
+set without itself, as it does on a full disk. Apache Kafka refuses such a set.
 """
 
 from __future__ import annotations

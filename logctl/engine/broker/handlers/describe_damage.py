@@ -2,7 +2,7 @@
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each damaged replica: the first
 offsets that cannot be read, and what is wrong there. A replica that was set aside and copied again stays listed, as
-replaced, until the node stops. Log directories that refuse writes or are closed are listed with their fault. The
+replaced, until the node stops. Log directories that are full, refuse writes or are closed are listed too. The
 response also has the ends of the logs whose partition has no leader, and the stray folders.
 """
 
@@ -30,14 +30,21 @@ if TYPE_CHECKING:
 API_KEY = 20005
 VERSIONS = (0, 0)
 
+_FULL: Final = "Delete or trim a topic, shorten its retention, remove other programs' files, or enlarge the volume"
 _FULL_AND_CLOSED: Final = (
     "Enlarge the volume, or remove other programs' files, *-stray folders whose partition was copied again, or the "
     "folder of a partition that has another replica in sync; retention frees no space in an offline directory"
 )
 
 
-def _hint(directory: LogDir, fault: DiskFault) -> str:
-    return _FULL_AND_CLOSED if directory.failed and fault.is_full else fault.hint
+def _fault_of(broker: Broker, directory: LogDir) -> FaultyLogDir | None:
+    fault = directory.obstacle or directory.fault
+    if directory.is_full and directory in broker.replicas.directories and (fault is None or fault.is_full):
+        return FaultyLogDir(directory.path, False, directory.space.shortage, _FULL, is_full=True)
+    if fault is None:
+        return None
+    hint = _FULL_AND_CLOSED if directory.failed and fault.is_full else fault.hint
+    return FaultyLogDir(directory.path, directory.failed, fault.message, hint)
 
 
 def _is_compact_only(broker: Broker, topic: str) -> bool:
@@ -51,11 +58,7 @@ def handle(broker: Broker, request: Request[DescribeDamageRequest], now_ms: int)
         for one in broker.replicas.damages.reports()
         if (topic := broker.image.topic_by_id(one.topic_id)) is not None
     ]
-    log_dirs = [
-        FaultyLogDir(directory.path, directory.failed, fault.message, _hint(directory, fault))
-        for directory in broker.directory_watch.directories
-        if (fault := directory.obstacle or directory.fault) is not None
-    ]
+    log_dirs = [fault for directory in broker.directory_watch.directories if (fault := _fault_of(broker, directory))]
     return DescribeDamageResponse(
         partitions=partitions,
         log_dirs=log_dirs,

@@ -223,6 +223,9 @@ class Fetching:
             response.node_endpoints = self._endpoints(results)
         return response
 
+    def release_files(self) -> None:
+        self._results = []
+
     def _is_above_quota(self, usage: QuotaUsage, now_ms: int) -> bool:
         """Count what was read, or answer without it and let the client pause. A batch that is too large for any window
         is answered when its client is within the quota without it, and followed by the pause."""
@@ -325,7 +328,8 @@ class Fetching:
         self._bytes += found.length
         self._full += 1
         followers = replica.followers if self._now_ms is not None else None  # once for a request
-        if followers is not None and followers.members[self.follower].note_sent(asked.fetch_offset):
+        has_space = asked.partition_max_bytes > 0  # a full follower drops intact records too
+        if followers is not None and has_space and followers.members[self.follower].note_sent(asked.fetch_offset):
             self.broker.replicas.damages.check_sent(replica, asked.fetch_offset, found.length)
         return _partition_data(replica, asked.partition, stable, None, found)
 
@@ -387,7 +391,7 @@ class Fetching:
         if self._now_ms is not None:
             epoch = self.request.body.replica_state.replica_epoch
             replica.follower_asked(self.follower, epoch, asked.fetch_offset, asked.log_start_offset, self._now_ms)
-            self.broker.note_follower(replica, self.follower)
+            self.broker.note_follower(replica, self.follower, is_full=not asked.partition_max_bytes)
 
     def _find(self, wanted: CachedPartition) -> Replica:
         broker = self.broker
@@ -445,6 +449,7 @@ class ParkedFetch(DelayedOperation):
 
     def _reply(self, now_ms: int) -> None:
         self._fetching.broker.reply(self.request, self._fetching.answer(now_ms))
+        self._fetching.release_files()  # the session keeps its last parked fetch
 
 
 def _follower_id(body: FetchRequest) -> int:

@@ -2,10 +2,10 @@
 
 Theory of operation
 -------------------
-    working    the usual state
-    refusing   a write was refused (a full or read-only disk, no descriptor), and nothing is left half done. Reads go
-               on, and each write is tried. Among other brokers only a lack of descriptors leaves a directory in this
-               state, because another broker can lead instead.
+    working    the usual state, also on a full volume, where only producers are refused (`disk_space.py`)
+    refusing   a write was refused (no space, a read-only disk, no descriptor), and nothing is left half done. Reads go
+               on, and each write is tried. Among other brokers, which can lead instead, a read-only disk or an empty
+               reserve file closes the directory.
     closed     after any other fault. The replicas answer KAFKA_STORAGE_ERROR, and heartbeats report the directory.
 
 While a directory is not working, all directories are probed each second, off the broker's thread. A refusing directory
@@ -38,7 +38,7 @@ _PROBE_EVERY_MS: Final = 1000
 _SOON_MS: Final = 10_000
 _LONGEST_PAUSE_MS: Final = 300_000
 _PROBE_FILE: Final = "probe.tmp"
-_ROOM_BYTES: Final = 64 << 20
+_ROOM_BYTES: Final = 4 << 20
 _ROOM_SHARE: Final = 0.05
 
 Probed = list[DiskFault | None]
@@ -187,7 +187,7 @@ def _probe(directory: LogDir, fault: DiskFault | None) -> DiskFault | None:
         elif fault is not None:
             _check_place(directory, fault.path)
     except DiskFault as lasting:
-        return lasting
+        return lasting.detached()
     return None
 
 
@@ -198,6 +198,7 @@ def _write_probe_file(directory: LogDir, folder: str) -> None:
         file.pwritev([b"probe\n"], 0)
         file.sync()
     finally:
+        file.close()
         with suppress(DiskFault):
             directory.disk.remove(path)
 

@@ -24,7 +24,7 @@ from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.log.directory import remove_tree, retire_directory
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.log import REPLICATION, Log, OpenFiles
-from logctl.wire.errors import WireError
+from logctl.wire.errors import KAFKA_STORAGE_ERROR, WireError
 from logctl.wire.records import HEADER_BYTES, read_header
 
 if TYPE_CHECKING:
@@ -203,6 +203,9 @@ class LogDirMoves:
 
     def _advance(self, move: LogDirMove, now_ms: int) -> None:
         source = move.replica.log
+        move.target.space.measure()
+        if move.target.is_full:
+            raise WireError(KAFKA_STORAGE_ERROR, move.target.space.shortage)
         if move.log.end_offset <= source.local_start_offset:
             if move.log.is_flushing and source.has_remote_part:
                 return

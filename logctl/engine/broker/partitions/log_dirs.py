@@ -21,6 +21,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from sys import intern
 from typing import Final, NamedTuple
 
+from logctl.engine.broker.partitions.disk_space import DiskSpace
 from logctl.engine.log import checkpoints
 from logctl.engine.log.checkpoints import COMPACTED, HIGH_WATERMARKS, LOG_START_OFFSETS, RECOVERY_POINTS
 from logctl.engine.log.directory import is_retired
@@ -66,6 +67,7 @@ class LogDir:
         """Why it is closed, or refuses writes."""
         self.obstacle: DiskFault | None = None
         """Why the last probe since that fault has failed."""
+        self.space = DiskSpace(self)
         self.cordoned = False
         """It gets no new partitions (`cordoned.log.dirs`)."""
         self.is_synced = False
@@ -95,7 +97,18 @@ class LogDir:
             checkpoints.remove_clean_shutdown(self.disk, self.path)
 
     def close(self, fault: DiskFault) -> None:
-        self.failed, self.fault, self.obstacle = True, fault, None
+        self.failed, self.fault, self.obstacle = True, fault.detached(), None
+
+    @property
+    def is_full(self) -> bool:
+        """Whether the directory is open, but refuses producers' records."""
+        return self.space.is_full and not self.failed
+
+    def outlasts(self, fault: DiskFault, *, is_only_broker: bool) -> bool:
+        """Return whether the directory can stay open after a write has failed. While some of the reserve file is
+        left, only a large write fails for lack of space."""
+        has_reserve = fault.is_full and self.space.reserved_bytes > 0
+        return has_reserve or fault.lacks_descriptors or (fault.is_refusal and is_only_broker)
 
     def check_mounted(self) -> None:
         """Raises DiskFault if the directory has lost its identity, as an unmounted volume's mount point has."""

@@ -39,6 +39,10 @@ class LogRemovals:
         """Remove a folder that no longer has the name of a log."""
         heappush(self._to_remove, (due_ms, path))
 
+    def hasten(self) -> None:
+        """Remove the renamed folders without their delay, because a volume is full."""
+        self._to_remove = sorted((0, path) for _, path in self._to_remove)
+
     def free_name(self, place: LogPosition) -> None:
         """A new log is about to get this name."""
         if place in self._to_rename:

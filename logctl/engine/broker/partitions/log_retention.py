@@ -1,6 +1,9 @@
 """Retention of all logs of a node, a portion of them in each tick, and the delayed removal of segment files.
 
 A log that is not open is opened only when its summary (`log/summary.py`) shows that something may have expired.
+
+In a full log directory no record arrives that would roll an active segment. Retention rolls the large ones there, so
+that they can be compacted, uploaded, or deleted, and those whose records are all below the log start offset.
 """
 
 from __future__ import annotations
@@ -24,6 +27,9 @@ if TYPE_CHECKING:
 _PORTION: Final = 64
 """Logs whose files one tick uses: a few milliseconds."""
 _LOOKED_AT_AT_ONCE: Final = 2000
+_LARGE_BYTES: Final = 1 << 20
+_MOST_LARGE_SEGMENTS: Final = 1000
+"""On one volume. Each roll takes a few blocks for the files beside the segment."""
 
 
 class LogRetention:
@@ -49,6 +55,13 @@ class LogRetention:
         """Check every log in the next ticks."""
         self._unchecked = deque(location.replica for location in self._locations.values())
 
+    def hasten(self) -> None:
+        """Check every log now, and remove deleted files without their delay, because a volume is full."""
+        if not self._unchecked:
+            self.begin()
+        for log in self._with_deleted_files:
+            log.retention.end_delays()
+
     def purge_later(self, log: Log) -> None:
         """Remove the log's `*.deleted` files once `file.delete.delay.ms` has passed."""
         if log.retention.purge_due_ms is not None:
@@ -67,9 +80,10 @@ class LogRetention:
         used, wall_ms = 0, self._wall.at(now_ms)
         for _ in range(min(_LOOKED_AT_AT_ONCE, len(self._unchecked))):
             replica = self._unchecked.popleft()
-            if self._is_known_to_stay(replica, wall_ms):
+            must_roll = self._must_roll(replica)
+            if not must_roll and self._is_known_to_stay(replica, wall_ms):
                 continue
-            if self._needs_its_log(replica, wall_ms) and not self._apply(replica, wall_ms):
+            if (must_roll or self._needs_its_log(replica, wall_ms)) and not self._apply(replica, wall_ms):
                 self._unchecked.append(replica)
                 break
             used += 1
@@ -77,6 +91,16 @@ class LogRetention:
                 break
         if self._with_deleted_files:
             self._purge(wall_ms)
+
+    def _must_roll(self, replica: Replica) -> bool:
+        """Return whether the active segment keeps space of a full directory from being freed."""
+        if replica.removed or not replica.awake:
+            return False
+        directory, log = self._locations[replica.topic, replica.partition].directory, replica.log
+        if not directory.is_full or not log.active.size or replica.staging:
+            return False
+        large_bytes = max(_LARGE_BYTES, directory.space.size_bytes // _MOST_LARGE_SEGMENTS)
+        return log.active.size >= large_bytes or log.start_offset == log.end_offset
 
     def _is_known_to_stay(self, replica: Replica, wall_ms: int) -> bool:
         """Whether memory alone shows that retention would change nothing."""
@@ -121,6 +145,8 @@ class LogRetention:
             return True  # the failure to open the log is in the node's log already
         start_offset = log.start_offset
         try:
+            if self._must_roll(replica):
+                log.appender.roll(wall_ms)
             log.appender.roll_if_due(wall_ms)
             log.truncation.note_committed(replica.high_watermark)
             for message in log.retention.apply(wall_ms, replica.high_watermark):

@@ -71,7 +71,7 @@ class Appends:
                 replica.log.appender.write()
             except DiskFault as fault:
                 replica.discarded()
-                failures.append((replica, fault))
+                failures.append((replica, fault.detached()))
             except Exception as error:  # a fault of ours; nothing staged may be taken for written because of it
                 hint = f"The write failed because of an internal fault of the node: {error!r}"
                 failures.append((replica, DiskFault("Writing to", replica.log.path, EIO, hint)))

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.engine.broker.partitions.arrival_times import ArrivalTimes
 from logctl.engine.broker.partitions.delayed_produce import PendingBatches
+from logctl.engine.broker.partitions.disk_space import UNLIMITED
 from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.replication.followers import UNKNOWN, Followers
@@ -85,6 +86,7 @@ class Replica(WatchKey):
         "refusal",
         "short_of_isr",
         "size",
+        "space",
         "summary",
         "topic",
         "topic_id",
@@ -136,6 +138,7 @@ class Replica(WatchKey):
         self.leader_epoch = -1
         self.isr: tuple[int, ...] = ()
         self.size = 1
+        self.space = UNLIMITED
         self.refusal = errors.NOT_LEADER_OR_FOLLOWER
         self.is_held = False
         """This node is the leader, but serves nothing yet (`tiering/continuation.py`)."""
@@ -328,6 +331,11 @@ class Replica(WatchKey):
                 errors.NOT_ENOUGH_REPLICAS,
                 f"The partition has {len(self.isr)} replica(s) in sync, but min.insync.replicas is {wanted}",
             )
+        if self.followers is not None and self.followers.lack_space and acks == -1:
+            raise WireError(errors.KAFKA_STORAGE_ERROR, "Too few in-sync replicas have free disk space")
+        self.space.credit_bytes -= len(batches)
+        if self.space.credit_bytes < 0 and not self.has_space_for(len(batches)):
+            raise WireError(errors.KAFKA_STORAGE_ERROR, "The disk of the partition's leader is full")
         appended = self.log.appender.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, CLIENT)
         if appended.duplicate:
             if self.durable and self.log.flushed_end <= appended.last_offset:
@@ -339,6 +347,13 @@ class Replica(WatchKey):
         if self._appends.traffic is not None:
             self._appends.traffic[self.topic_id].appended(len(batches), appended)
         return appended
+
+    def has_space_for(self, size_bytes: int) -> bool:
+        """Measure the volume, unless it is full already, and return whether it takes these records."""
+        if not self.space.is_full:
+            logs = (replica.log for replica in self._appends.staged if replica.space is self.space)
+            self.space.measure(size_bytes + sum(log.active.staged_size - log.active.size for log in logs))
+        return not self.space.is_full
 
     def append_own(self, batch: memoryview, now_ms: int) -> None:
         """Stage what a coordinator of this node writes, as with acks=all. Raises WireError."""

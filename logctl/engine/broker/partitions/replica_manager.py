@@ -82,7 +82,7 @@ class ReplicaManager:
         self._is_only_broker = True
         self._unmade: dict[Replica, None] = {}
         """Replicas whose folder does not exist yet."""
-        self._removals = LogRemovals(disk, self._run_logging_faults, new_id)
+        self.removals = LogRemovals(disk, self._run_logging_faults, new_id)
         self._opener = self._open_log
         """One bound method for all replicas."""
         self.retention = LogRetention(self._by_name, self._openings, waiting, self.wall, log_event)
@@ -141,7 +141,7 @@ class ReplicaManager:
                 )
         for directory in self.directories:
             for path in directory.leaving():
-                self._removals.remove_at(now_ms, path)
+                self.removals.remove_at(now_ms, path)
             for note in directory.notes:
                 self._log_event("recovery", note)
         mine = (
@@ -196,7 +196,7 @@ class ReplicaManager:
             else:
                 self._take_office(replica, partition)
         if left:  # before their checkpoints go: these partitions may return with the same topic id
-            self._removals.rename_all()
+            self.removals.rename_all()
         return opened
 
     def _apply_configs(self, delta: Delta) -> None:
@@ -244,7 +244,7 @@ class ReplicaManager:
         for directory in self.directories:
             for place, path in list(directory.futures()):
                 location = self._by_name.get(place)
-                self._removals.remove_at(now_ms, path)
+                self.removals.remove_at(now_ms, path)
                 if location is not None and location.directory is not directory:
                     try:
                         self.move(location.replica, directory, now_ms)
@@ -254,7 +254,7 @@ class ReplicaManager:
     def _open(self, topic: TopicImage, number: int, partition: PartitionRegistration, found: LogDir | None) -> None:
         """Take up a partition; its log is opened now only where that cannot wait."""
         place = LogPosition(topic.name, number)
-        self._removals.free_name(place)
+        self.removals.free_name(place)
         directory = found or self._choose(partition)
         is_lost = found is None and self.losses.is_certain(place, partition, directory, self.directories)
         if found is None:
@@ -269,7 +269,7 @@ class ReplicaManager:
             waiting=self._waiting,
             flush_every_batch=self._rules.flush_every_batch,
         )
-        replica.size = len(partition.replicas)
+        replica.size, replica.space = len(partition.replicas), directory.space.for_topic(topic.name)
         replica.known_mark = directory.high_watermark(place)
         location = self._by_name[place] = ReplicaLocation(replica, directory)
         try:
@@ -370,9 +370,9 @@ class ReplicaManager:
         known = next((one for one in self.directories if one.directory_id == named), None)
         if known is not None:
             return known
-        usable = [one for one in self.directories if not (one.failed or one.fault)] or self.directories
-        open_ones = [one for one in usable if not one.cordoned] or usable
-        return min(open_ones, key=lambda one: one.held)
+        return min(
+            self.directories, key=lambda each: (each.failed, bool(each.fault), each.cordoned, each.is_full, each.held)
+        )
 
     # Moving.
 
@@ -409,9 +409,10 @@ class ReplicaManager:
             log.close(clean=False)
             self.fail(move.source, fault)
             raise
-        self._removals.remove_at(now_ms + log.config.file_delete_delay_ms, gone)
+        self.removals.remove_at(now_ms + log.config.file_delete_delay_ms, gone)
         self.retention.forget(replica.exchange(log))
         self._by_name[move.place] = ReplicaLocation(replica, move.target)
+        replica.space = move.target.space.for_topic(replica.topic)
         move.target.note_compacted(move.place, move.source.compacted_to(move.place))
         move.source.forget(move.place)
         move.source.held -= 1
@@ -429,7 +430,7 @@ class ReplicaManager:
                 gone += 1
         self._openings.forget(topic.name)
         if gone:
-            self._removals.rename()
+            self.removals.rename()
             self._log_event("topic", f"Deleted topic {topic.name} with {_count(gone, 'partition')} on this node")
 
     def _leave(self, topic: TopicImage, number: int) -> bool:
@@ -462,7 +463,7 @@ class ReplicaManager:
         if replica.awake:
             replica.log.appender.discard_staged()
             replica.log.close(clean=False)
-        self._removals.retire(location.place, directory, now_ms + self.config_of(replica.topic).file_delete_delay_ms)
+        self.removals.retire(location.place, directory, now_ms + self.config_of(replica.topic).file_delete_delay_ms)
 
     def _close_off(self, location: ReplicaLocation) -> None:
         replica, directory = location
@@ -483,10 +484,10 @@ class ReplicaManager:
 
     def tolerates(self, directory: LogDir, fault: DiskFault) -> bool:
         """Whether the directory stays open after this fault, and only refuses writes (`directory_watch.py`)."""
-        if not (fault.lacks_descriptors or (fault.is_refusal and self._is_only_broker)):
+        if not directory.outlasts(fault, is_only_broker=self._is_only_broker):
             return False
         if directory.fault is None:
-            directory.fault = fault
+            directory.fault, directory.space.credit_bytes = fault.detached(), 0
             self._log_event("disk", f"The log directory {directory.path} refuses writes: {fault.message}. {fault.hint}")
         return True
 
@@ -523,7 +524,7 @@ class ReplicaManager:
             self._checkpoint_due_ms = now_ms + self._rules.checkpoint_ms
             self.notes.begin()
         self.notes.tick()
-        self._removals.tick(now_ms)
+        self.removals.tick(now_ms)
         self.moves.tick(now_ms)
 
     def next_deadline_ms(self) -> int | None:
@@ -531,7 +532,7 @@ class ReplicaManager:
             return None
         if self._unmade or self.notes.are_under_way:
             return 0
-        removals = self._removals.deadlines_ms()
+        removals = self.removals.deadlines_ms()
         moves = self.moves.next_deadline_ms()
         due = min(self._retention_due_ms, self._checkpoint_due_ms, *removals, *self.retention.deadlines_ms())
         return due if moves is None else min(due, moves)
@@ -567,7 +568,7 @@ class ReplicaManager:
                 directory.failed = directory.failed or not directory.clean
             return
         self.moves.close()
-        self._removals.rename_all()
+        self.removals.rename_all()
         for directory in self.directories:
             if directory.failed:
                 self._run_logging_faults(partial(directory.save_high_watermarks, self.notes.bounds(directory)))

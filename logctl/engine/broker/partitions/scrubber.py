@@ -13,7 +13,6 @@ since only an open log can confirm a finding. Derived files are rebuilt at once;
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -52,7 +51,7 @@ class _Task:
         self.has_wrong_epochs = False
         self._start_offset, self._leader_epoch = start_offset, replica.leader_epoch
         self._cut_count = self.log.cut_count if self.log else 0
-        self._steps: Iterator[int | SegmentFindings] = self.scrub.steps()
+        self._steps = self.scrub.steps()
 
     def read(self, rest: Rest) -> int:
         """Take some steps, in any thread; returns the bytes read. Raises DiskFault."""
@@ -68,6 +67,10 @@ class _Task:
             self.has_wrong_epochs = not self.scrub.has_right_epochs(self._start_offset, self._leader_epoch)
         self.is_complete = True
         return read_bytes
+
+    def close(self) -> None:
+        """Close the segment that an unfinished scrub is reading. No job of the task may be running."""
+        self._steps.close()
 
     @property
     def is_outdated(self) -> bool:
@@ -162,6 +165,7 @@ class Scrubber:
         if task is None or task.is_outdated:
             if replica.awake and replica.staging:
                 return
+            self._drop_task(replica)
             task = self._tasks[replica] = self._new_task(replica)
         assert self._pool is not None
         self._pool.submit(task.read, partial(self._read, task), partial(self._failed, task))
@@ -248,5 +252,10 @@ class Scrubber:
         self._end(task.replica)
 
     def _end(self, replica: Replica) -> None:
-        for known in (self._queue, self._urgent, self._tasks):
+        self._drop_task(replica)
+        for known in (self._queue, self._urgent):
             known.pop(replica, None)
+
+    def _drop_task(self, replica: Replica) -> None:
+        if (task := self._tasks.pop(replica, None)) is not None:
+            task.close()

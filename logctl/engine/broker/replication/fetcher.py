@@ -20,6 +20,7 @@ histories may part. The leader's answer for a partition is one of
 The first copy of a compacted log begins again if the leader epoch changes before it is complete (`log/first_copy.py`).
 
 A throttled replica that is behind (`throttles.py`) is left out of the question while more was taken than may be.
+A replica in a full log directory asks for 0 bytes, and may drop the batch that it gets (`full_replicas.py`).
 
 With an answer comes the leader's high watermark and where its log begins.
 
@@ -50,6 +51,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
+from logctl.engine.broker.replication.full_replicas import take_space_for_copy
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.first_copy import FirstCopy
 from logctl.wire import errors
@@ -68,6 +70,7 @@ _LOOK_AT_ALL_MS: Final = 10_000
 _MOST_CUTS: Final = 50
 """Logs that one answer cuts: each has to be durable at once. The others are asked for again."""
 _THROTTLED_MS: Final = 100
+_FULL_MS: Final = 500
 _BASE_OFFSET_BYTES: Final = 8
 _ANSWER_BYTES: Final = 3 << 20
 """More is not asked for at once, so that answers come into the same memory again and again (`FrameRoom`)."""
@@ -118,6 +121,7 @@ class FetchPosition(NamedTuple):
     last_epoch: int
     start_offset: int
     high_watermark: int
+    is_full: bool
 
 
 class PartitionFetchState:
@@ -140,13 +144,11 @@ class PartitionFetchState:
         outline = replica.outline
         if outline is not None:
             start_offset, end_offset, last_epoch, _ = outline
-            return FetchPosition(
-                replica.leader_epoch, end_offset, last_epoch, start_offset, replica.leader_high_watermark
-            )
-        log = replica.log
-        return FetchPosition(
-            replica.leader_epoch, log.end_offset, log.leader_epoch, log.start_offset, replica.leader_high_watermark
-        )
+        else:
+            log = replica.log
+            start_offset, end_offset, last_epoch = log.start_offset, log.end_offset, log.leader_epoch
+        high_watermark, is_full = replica.leader_high_watermark, replica.space.is_full
+        return FetchPosition(replica.leader_epoch, end_offset, last_epoch, start_offset, high_watermark, is_full)
 
     @property
     def is_behind(self) -> bool:
@@ -211,6 +213,10 @@ class Fetcher:
         self._unflushed.pop(replica, None)
         if key in self._asked:
             self._gone[key] = None
+
+    def ask_all_again(self) -> None:
+        """End the long poll, and check every partition for the next request."""
+        self._look_at_all_ms, self._newcomers = 0, True
 
     # ---- asking ----
 
@@ -299,6 +305,10 @@ class Fetcher:
         copied.pause(now_ms, self.pace.longest_pause_ms)
         self._paused[copied.key] = copied
 
+    def _pause_while_full(self, copied: PartitionFetchState, now_ms: int) -> None:
+        copied.resume_ms = now_ms + _FULL_MS
+        self._paused[copied.key] = copied
+
     def _ask(self, questions: dict[Key, FetchPosition]) -> None:
         """`questions` are those of the doubtful; a doubtful one without a question is not asked for the time being."""
         asked = self._asked
@@ -351,7 +361,7 @@ class Fetcher:
 
     def _at_most(self, replica: Replica) -> int:
         """Less of what is throttled: a single answer is over a small rate for long."""
-        most = self.pace.partition_max_bytes
+        most = 0 if replica.space.is_full else max(self.pace.partition_max_bytes, 1)
         return min(most, _THROTTLED_BYTES) if self._node.throttle.names(replica.topic, replica.partition) else most
 
     def next_deadline_ms(self) -> int | None:
@@ -442,12 +452,14 @@ class Fetcher:
             copied.go_on()
             if _may_have_missed_a_marker(replica, fetched.log_start_offset):
                 self._restart_at(replica, fetched.log_start_offset, now_ms)
-            if fetched.records:
+            if fetched.records and take_space_for_copy(replica, self._node.node_id, fetched.records):
                 if _must_copy_again(replica, fetched.high_watermark):
                     self._restart_at(replica, fetched.log_start_offset, now_ms, _BEGUN_ELSEWHERE)
                     return
                 _mark_first_copy(replica, fetched.high_watermark)
                 self._copy(replica, fetched.records, now_ms)
+            elif replica.space.is_full and (fetched.records or copied.is_behind):
+                self._pause_while_full(copied, now_ms)
             replica.learn_high_watermark(fetched.high_watermark)
             if replica.outline is not None and fetched.log_start_offset <= replica.outline.start_offset:
                 return

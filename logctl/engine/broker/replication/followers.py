@@ -21,6 +21,7 @@ from collections.abc import Iterable
 from typing import Final
 
 UNKNOWN: Final = -1
+_NO_BROKERS: Final = frozenset[int]()
 _SUSPECT_FROM: Final = 3
 _SUSPECT_EVERY: Final = 64
 
@@ -79,7 +80,7 @@ class FollowerProgress:
 class Followers:
     """The others of one partition. `isr` is the committed set, `proposed` what the controller was asked for."""
 
-    __slots__ = ("_counted", "isr", "leader_id", "members", "partition_epoch", "proposed")
+    __slots__ = ("_counted", "full", "isr", "lack_space", "leader_id", "members", "partition_epoch", "proposed")
 
     def __init__(self, leader_id: int) -> None:
         self.leader_id = leader_id
@@ -87,6 +88,10 @@ class Followers:
         self.isr: tuple[int, ...] = ()
         self.proposed: tuple[int, ...] | None = None
         self.partition_epoch = -1
+        self.full = _NO_BROKERS
+        """The followers whose log directory is full (`full_replicas.py`)."""
+        self.lack_space = False
+        """Too few members have space for records with acks=all."""
         self._counted: list[FollowerProgress] = []
 
     def arrange(self, replicas: Iterable[int], isr: tuple[int, ...], partition_epoch: int, now_ms: int) -> None:

@@ -9,7 +9,7 @@ follower that has what the members have is to join.
 A member that does not fetch at all is removed sooner. If only the network between the two nodes is cut, the controller
 still gets its heartbeats, and writes with acks=all would wait. Once it is silent (`silent_followers.py`), the follower
 leaves the sets of all partitions in which it lacks something. A follower that cannot fetch yet, because its disk is
-slow, sends empty requests (`fetcher.py`).
+slow, sends empty requests (`fetcher.py`). Members in a full log directory may leave at once (`full_replicas.py`).
 
 Only the controller may decide about these sets: what is wanted is proposed with AlterPartition, all of a node's
 proposals in one request and one request at a time. Until the image shows what became of a proposal, members of the old
@@ -26,6 +26,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from logctl.engine.broker.replication.fetcher import LANE, Fetcher, FetchLimits
+from logctl.engine.broker.replication.full_replicas import have_whole_log, members_with_space
 from logctl.engine.broker.replication.silent_followers import Silence
 from logctl.engine.controller.versions import ENGINE_FEATURE
 from logctl.engine.log.disk import DiskFault
@@ -231,6 +232,7 @@ class IsrManager:
             self._silence.expect(replica.followers.isr, self.clock())
             if replica.followers.proposed is not None:
                 self._wanted[replica] = replica.followers.proposed
+            self._check_space(replica)
         else:
             self._led.pop(replica, None)
 
@@ -240,6 +242,8 @@ class IsrManager:
         """Propose to remove followers that lag."""
         lag_ms = self._lag_ms()
         self._look_at_ms = now_ms + max(lag_ms // 2, 1)
+        for replica in self._led:
+            self._check_space(replica)
         for replica, followers in self._decidable():
             late = followers.late(replica.log.written_end, now_ms, lag_ms)
             if late:
@@ -281,15 +285,39 @@ class IsrManager:
         """A follower has asked, and may be answered after `wait_ms`."""
         self._silence.heard(broker_id, self.clock(), wait_ms)
 
-    def noted(self, replica: Replica, broker_id: int) -> None:
+    def noted(self, replica: Replica, broker_id: int, *, is_full: bool) -> None:
         """A follower has asked: it may have what it takes to be in sync."""
         followers = replica.followers
         if followers is None or replica.refusal:
             return
-        if followers.may_join(broker_id, replica.joining_offset):
+        if is_full != (broker_id in followers.full):
+            followers.full ^= {broker_id}
+        self._check_space(replica)
+        if followers.may_join(broker_id, replica.joining_offset) and (not is_full or followers.lack_space):
             registered = self._context.image.brokers.get(broker_id)
             if registered is not None and registered.active:
                 self._want(replica, (*followers.isr, broker_id))
+
+    def space_changed(self) -> None:
+        """Inform the leaders, and review the led partitions: a log directory has become full, or has space again."""
+        self._look_at_ms = 0
+        for fetcher in self._fetchers.values():
+            fetcher.ask_all_again()
+
+    def _check_space(self, replica: Replica) -> None:
+        """Propose to remove the full members of the in-sync set, if enough others remain."""
+        followers = replica.followers
+        if followers is None or replica.refusal:
+            return
+        if not (followers.full or followers.lack_space or replica.space.is_full):
+            return
+        members = members_with_space(replica, followers)
+        minimum = min(self._replicas.config_of(replica.topic).min_insync_replicas, replica.size)
+        followers.lack_space = len(members) < minimum
+        if followers.lack_space or followers.proposed is not None or members == followers.isr:
+            return
+        if self.node_id in members or have_whole_log(replica, followers, members):
+            self._want(replica, members)
 
     def _want(self, replica: Replica, isr: tuple[int, ...]) -> None:
         assert replica.followers is not None

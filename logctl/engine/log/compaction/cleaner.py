@@ -37,8 +37,7 @@ from logctl.engine.log.compaction.batch_filter import Buffer, FoundBatch, read_t
 from logctl.engine.log.compaction.offset_map import FURTHEST, OffsetMap, hash_keys
 from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, CleaningStats, DamagedSegment, SegmentRange
 from logctl.engine.log.compaction.transactions import CleanedTransactions
-from logctl.engine.log.disk import Disk, File
-from logctl.engine.log.interrupted_compaction import CLEANED
+from logctl.engine.log.disk import CLEANED, Disk, File
 from logctl.engine.log.scan import MAX_RELATIVE_OFFSET, Header, Scanner, segment_offsets
 from logctl.engine.log.scrub import Suspicion
 from logctl.engine.log.segment import Segment

@@ -119,7 +119,7 @@ _ALERTS: Final = (
     ),
     AlertRule(
         "OfflineLogDirectory", "critical", SHORT, "kafka_log_logmanager_offlinelogdirectorycount{@node}", "> 0",
-        f"A log directory of node {_NODE} has failed", "logctl logdir list CLUSTER",
+        f"A log directory of node {_NODE} has failed or is full", "logctl logdir list CLUSTER",
     ),
     AlertRule(
         "SlowFlushes", "warning", LONG,

@@ -1,18 +1,13 @@
-"""A node whose disk is full, or takes no more: what lies there is led by others within moments, nothing is lost,
-and the node returns without a restart."""
+"""A node whose disk fails to take writes: others lead its partitions within moments, nothing is lost, and the node
+returns without a restart."""
 
 from __future__ import annotations
 
-import os
 import resource
-import subprocess
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
-import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.clusters.node import Node
@@ -33,39 +28,17 @@ from logctl.wire.messages.describe_log_dirs import DescribeLogDirsRequest
 ROOM_BYTES = 4 << 20
 RECORD_BYTES = 100_000
 RECORDS = 80
-ROUNDS = int(os.environ.get("LOGCTL_CLUSTER_ROUNDS", "1"))
 
 
-class Trouble(NamedTuple):
-    """What is done to node 1, and how it is undone."""
-
-    begin: Callable[[Node], None]
-    end: Callable[[Node], None]
-
-
-@contextmanager
-def full_file_system(path: Path) -> Iterator[Trouble]:
-    """A file system of four megabytes."""
-    mount = ["mount", "-t", "tmpfs", "-o", f"size={ROOM_BYTES}", "tmpfs", str(path)]
-    if subprocess.run(mount, capture_output=True, check=False).returncode:
-        with limited_files(path) as other:  # this machine lets nobody mount: what is left to do is less real
-            yield other
-        return
-    more = ["mount", "-o", f"remount,size={16 * ROOM_BYTES}", str(path)]
-    try:
-        yield Trouble(lambda node: None, lambda node: subprocess.run(more, check=True) and None)
-    finally:
-        subprocess.run(["umount", "-l", str(path)], check=True)
+def break_disk(node: Node, log_dir: Path) -> None:
+    """Let writes beyond four megabytes of a file fail, and the node's probes of the directory too."""
+    resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (ROOM_BYTES, resource.RLIM_INFINITY))
+    (log_dir / "meta.properties").rename(log_dir / "away")
 
 
-@contextmanager
-def limited_files(path: Path) -> Iterator[Trouble]:
-    """No file of the node may grow beyond four megabytes."""
-    yield Trouble(partial(limit_files, ROOM_BYTES), partial(limit_files, resource.RLIM_INFINITY))
-
-
-def limit_files(size_bytes: int, node: Node) -> None:
-    resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (size_bytes, resource.RLIM_INFINITY))
+def repair_disk(node: Node, log_dir: Path) -> None:
+    resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
+    (log_dir / "away").rename(log_dir / "meta.properties")
 
 
 def describe(node: Node) -> dict[int, tuple[int, list[int]]]:
@@ -91,16 +64,16 @@ def create(nodes: dict[int, Node], partitions: int) -> None:
     admin.close()
 
 
-def produce(nodes: dict[int, Node], partition: int) -> None:
+def produce(nodes: dict[int, Node], partition: int, records: int = RECORDS) -> None:
     """Every record is acknowledged, by whoever leads."""
     addresses = ",".join(one.address for one in nodes.values())
     producer = Producer({"bootstrap.servers": addresses, "acks": "all", "linger.ms": 0, "batch.num.messages": 1})
     told: list[Any] = []
-    for number in range(RECORDS):
+    for number in range(records):
         value = b"%d " % number + b"x" * RECORD_BYTES
         producer.produce("orders", value, partition=partition, on_delivery=lambda error, message: told.append(error))
     assert not producer.flush(60)
-    assert told == [None] * RECORDS
+    assert told == [None] * records
 
 
 def read(nodes: dict[int, Node], partition: int) -> list[int]:
@@ -131,35 +104,34 @@ def directory_errors(node: Node) -> dict[str, int]:
     return {one.log_dir: one.error_code for one in answer.results}
 
 
-@pytest.mark.parametrize("trouble", [full_file_system, limited_files][: 2 if ROUNDS > 1 else 1])
-def test_a_directory_that_takes_no_more_gives_its_leaders_away(trouble: Any, tmp_path: Path) -> None:
+def test_a_directory_that_takes_no_more_gives_its_leaders_away(tmp_path: Path) -> None:
     log_dir, extra = local_nodes.log_dir_of(tmp_path, 1), tmp_path / "extra"
     extra.mkdir()
-    with trouble(extra) as given:
-        paths = [str(log_dir), str(extra)]
-        format_directories(RealDisk(), paths, cluster_id=CLUSTER_ID, node_id=1, new_uuid=new_uuid, now_ms=0)
-        with running_nodes(tmp_path, 3, settings_of={1: {"log.dirs": ",".join(paths)}}) as nodes:
-            create(nodes, 2)
-            wait_until(lambda: any(extra.glob("orders-?")), "a partition to lie in the other directory")
-            [hit] = [int(one.name[-1]) for one in extra.glob("orders-?")]
-            given.begin(nodes[1])
-            produce(nodes, hit)
-            wait_until(partial(has_left, nodes, hit), "others to lead and be in sync")
-            assert describe(nodes[1])[1 - hit] == (1, [1, 2, 3]), "the other directory is as before"
-            assert directory_errors(nodes[1]) == {str(log_dir): errors.NONE, str(extra): errors.KAFKA_STORAGE_ERROR}
-            assert f"The log directory {extra} and its" in nodes[1].diary
-            assert read(nodes, hit) == list(range(RECORDS))
-            given.end(nodes[1])
-            wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
-            nodes[1].stop()
+    paths = [str(log_dir), str(extra)]
+    format_directories(RealDisk(), paths, cluster_id=CLUSTER_ID, node_id=1, new_uuid=new_uuid, now_ms=0)
+    with running_nodes(tmp_path, 3, settings_of={1: {"log.dirs": ",".join(paths)}}) as nodes:
+        create(nodes, 2)
+        wait_until(lambda: any(extra.glob("orders-?")), "a partition to lie in the other directory")
+        [hit] = [int(one.name[-1]) for one in extra.glob("orders-?")]
+        produce(nodes, hit, records=1)
+        break_disk(nodes[1], extra)
+        produce(nodes, hit)
+        wait_until(partial(has_left, nodes, hit), "others to lead and be in sync")
+        assert describe(nodes[1])[1 - hit] == (1, [1, 2, 3]), "the other directory is as before"
+        assert directory_errors(nodes[1]) == {str(log_dir): errors.NONE, str(extra): errors.KAFKA_STORAGE_ERROR}
+        assert f"The log directory {extra} and its" in nodes[1].diary
+        assert read(nodes, hit) == list(range(RECORDS))
+        repair_disk(nodes[1], extra)
+        wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
+        nodes[1].stop()
 
 
-def test_a_node_whose_only_directory_is_full_withdraws_and_returns_by_itself(tmp_path: Path) -> None:
+def test_a_node_whose_only_directory_fails_withdraws_and_returns_by_itself(tmp_path: Path) -> None:
     log_dir = local_nodes.log_dir_of(tmp_path, 1)
-    log_dir.mkdir()
-    with full_file_system(log_dir) as given, running_nodes(tmp_path, 3) as nodes:
+    with running_nodes(tmp_path, 3, {"log.dir.failure.timeout.ms": "600000"}) as nodes:
         create(nodes, 1)
-        given.begin(nodes[1])
+        produce(nodes, 0, records=1)
+        break_disk(nodes[1], log_dir)
         produce(nodes, 0)
         wait_until(partial(has_left, nodes, 0), "others to lead and be in sync")
         assert read(nodes, 0) == list(range(RECORDS))
@@ -167,7 +139,7 @@ def test_a_node_whose_only_directory_is_full_withdraws_and_returns_by_itself(tmp
         assert run_command("topic", "list", "-b", f"{nodes[1].address},{nodes[2].address}").code == 0
         alone = run_command("topic", "list", "-b", nodes[1].address)
         assert (alone.code, str(log_dir) in alone.err) == (7, True)
-        given.end(nodes[1])
+        repair_disk(nodes[1], log_dir)
         wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
         nodes[1].stop()
         assert "fault of the node" not in nodes[1].diary

@@ -27,6 +27,7 @@ from support.fakes.cluster_views import (
 from logctl.admin.causes.evidence import ProducerQuota, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.nodes.checks import judge
+from logctl.admin.nodes.damage import LogDirFault, StorageFaults
 from logctl.admin.nodes.findings import verdict
 from logctl.client.link import Address
 
@@ -166,6 +167,16 @@ def test_a_full_volume_loses_as_little_as_its_segments_allow(rules, position, co
     assert cause["detail"].startswith("the largest topic is orders (900.0 MiB)")
     assert commands(cause)[position].startswith(command)
     assert labels(cause)[position].endswith(effect)
+
+
+def test_a_directory_that_refuses_records_is_one_cause_with_its_volume():
+    log_dirs = {1: directory(1, {("orders", 0): 900 * MIB}, 60 * MIB, GIB)}
+    fault = LogDirFault(1, log_dirs[1][0].path, False, "the volume is full", "Delete a topic", is_full=True)
+    view = SOUND._replace(log_dirs=log_dirs, storage_faults=StorageFaults(log_dirs=(fault,)))
+    [cause] = causes(view, retention=RULES)
+    assert (cause["title"], verdict(judge(view))) == ("Disk full (broker 1)", "critical")
+    assert cause["hint"].startswith("`logctl topic trim orders --to-latest`")
+    assert any(command.startswith("config set retention.ms=1m") for command in commands(cause))
 
 
 def full_of_orders(rules, *sizes_mib):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any
 
+from logctl.engine.broker.partitions.disk_space import UNLIMITED
 from logctl.engine.broker.replication.fetcher import Fetcher, FetchLimits
 from logctl.engine.log.config import LogConfig
 from logctl.wire.messages.fetch import (
@@ -26,7 +27,7 @@ class Copy:
         self.topic, self.topic_id, self.partition = "orders", TOPIC_ID, partition
         self.leader_epoch, self.leader_high_watermark, self.high_watermark, self.own_end = 3, -1, 0, 1
         self.fenced, self.awake, self.outline = False, True, None
-        self.removed = False
+        self.removed, self.space = False, UNLIMITED
         self.looks = 0
         self._log = SimpleNamespace(end_offset=1, leader_epoch=1, start_offset=0, first_copy=None, config=LogConfig())
         self._log.end_offset_for_epoch = lambda epoch: (-1, -1)

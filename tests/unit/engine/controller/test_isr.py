@@ -56,7 +56,6 @@ def test_in_version_2_members_come_without_epochs(cluster: Cluster) -> None:
         ({"partition_epoch": -1}, errors.INVALID_UPDATE_VERSION),
         ({"partition_index": 5}, errors.UNKNOWN_TOPIC_OR_PARTITION),
         ({"leader": 2}, errors.INVALID_REQUEST),
-        ({"isr": [2, 3]}, errors.INVALID_REQUEST),
         ({"isr": []}, errors.INVALID_REQUEST),
         ({"isr": [1, 1]}, errors.INVALID_REQUEST),
         ({"isr": [1, 4]}, errors.INVALID_REQUEST),
@@ -69,6 +68,11 @@ def test_each_mistake_has_its_error(cluster: Cluster, changes: dict[str, Any], c
     before = len(cluster.log)
     assert propose(cluster, **({"isr": [1, 2]} | changes)).error_code == code
     assert len(cluster.log) == before
+
+
+def test_a_leader_that_leaves_the_set_is_replaced(cluster: Cluster) -> None:
+    assert propose(cluster, [2, 3]).error_code == errors.NEW_LEADER_ELECTED
+    assert (cluster.log[-1].leader, cluster.log[-1].isr) == (2, [2, 3])
 
 
 def test_a_topic_that_is_gone_and_a_broker_of_the_past(cluster: Cluster) -> None:
