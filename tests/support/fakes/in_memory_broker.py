@@ -55,6 +55,10 @@ class StillMetadata:
     adopt: Callable[[Image], None] = field(default=lambda image: None)
     new_uuid: Callable[[], bytes] = field(default=lambda: bytes(16))
 
+    @property
+    def stored_image(self) -> Image:
+        return self.image
+
     def decide(self, decide: Any, done: Any, failed: Any = None) -> None:
         """Decide on the image as it stands; what was decided is committed at once."""
         decision = decide(Controller(self.image, NOW_MS, self.applied_offset, self.new_uuid, self.rules))

@@ -65,6 +65,9 @@ class Here:
     def ask(self, node_id: int, request: Any, done: Any, *_: Any) -> None:
         self.asked.append((request, done))
 
+    def truncate(self, replica: Any, offset: int) -> None:
+        replica.cut(offset)
+
     def after_cuts(self, cut: Any) -> None:
         self.cuts.append(len(list(cut)))
 
