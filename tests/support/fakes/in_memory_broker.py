@@ -47,7 +47,9 @@ class StillMetadata:
     applied_offset: int = 1
     is_leader: bool = True
     has_failed: bool = False
-    log: Any = field(default_factory=lambda: SimpleNamespace(path="/elsewhere/__cluster_metadata-0"))
+    log: Any = field(default_factory=lambda: SimpleNamespace(path="/elsewhere/__cluster_metadata-0", disk=RealDisk()))
+    log_end: int = 0
+    listeners: list[Any] = field(default_factory=list)
     voters: Any = field(default_factory=lambda: SimpleNamespace(are_in_the_log=False, voters=VoterSet()))
 
     rules: DecisionRules = field(default_factory=DecisionRules)

@@ -96,7 +96,14 @@ class Node:
         self.appends = Appends()
         self.waiting = DelayedOperationPurgatory()
         self.metadata = SimpleNamespace(
-            image=Image(), leader_id=CONTROLLER, is_leader=False, clock=lambda: room.now_ms, log=None
+            image=Image(),
+            leader_id=CONTROLLER,
+            is_leader=False,
+            clock=lambda: room.now_ms,
+            stored_image=Image(),
+            log_end=0,
+            listeners=[],
+            log=SimpleNamespace(path="/metadata", disk=room.disks[node_id]),
         )
         self.replicas = ReplicaManager(
             node_id,

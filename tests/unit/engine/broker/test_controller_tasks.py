@@ -29,6 +29,7 @@ def governing(
         log_end=1,
         epoch=1,
         image=Image(brokers=brokers),
+        stored_image=Image(),
         rules=ControllerSettings(),
         clock=lambda: 0,
         decide=lambda *_: None,
