@@ -262,7 +262,8 @@ class Link:
             return f"{self.address}: the server accepted the connection but did not answer the TLS handshake{when}"
         if self.state is State.NEGOTIATING:
             wanted = "Kafka listener" if self.secured else "plaintext Kafka listener"
-            return f"{self.address}: the server accepted the connection but sent nothing{when}; is this a {wanted}?"
+            question = f"is this a {wanted}, and does its controller quorum have a leader?"
+            return f"{self.address}: the server accepted the connection but sent nothing{when}; {question}"
         if self.state is State.AUTHENTICATING:
             return f"{self.address}: the broker did not answer the login{when}"
         return f"{self.address}: the broker did not answer {limit or 'in time'}"

@@ -28,6 +28,7 @@ from logctl.engine.broker.partitions.directory_watch import DirectoryWatch, Reop
 from logctl.engine.broker.partitions.log_cleaner import CleanerSettings
 from logctl.engine.broker.partitions.log_dirs import LogDir
 from logctl.engine.broker.partitions.log_loader import LogSettings as LogRules
+from logctl.engine.broker.partitions.lost_history import HistoryGuard
 from logctl.engine.broker.partitions.pending_writes import Appends
 from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
 from logctl.engine.broker.partitions.replica_manager import ReplicaManager
@@ -166,7 +167,7 @@ class NodeComponents:
             wall=self.appends.wall,
             new_uuid=self._new_uuid,
             mark_dirty=self._mark_dirty,
-            prepare_truncation=self._prepare_metadata_truncation,
+            check_truncation=self._check_metadata_truncation,
             clean=self.directories[0].clean,
             voters=tuple(sorted(voter.node_id for voter in settings.voters)),
             directory_id=directory_id,
@@ -185,10 +186,8 @@ class NodeComponents:
             ),
         )
 
-    def _prepare_metadata_truncation(self, offset: int) -> str | None:
-        from logctl.engine.broker.partitions.lost_history import prepare_truncation
-
-        return prepare_truncation(self.metadata, self.directories, self._new_uuid, offset)
+    def _check_metadata_truncation(self, offset: int) -> None:
+        self.broker.diverged_logs.note_forgotten(self._history.check_truncation(offset), self.metadata.stored_image)
 
     def start(
         self,
@@ -209,6 +208,9 @@ class NodeComponents:
         metadata, broker = self.metadata, self.broker
         broker.authorization.attach(metadata)
         self.appends.watch(metadata.log, metadata.on_flushed)
+        self._history = HistoryGuard(metadata, self.directories)
+        if self.is_clustered:
+            metadata.listeners.append(self._history.note_applied)
         metadata.start()
         self.log_notes()
         quorum_channel = QuorumChannel(

@@ -9,6 +9,7 @@ from support.fakes.scripted_cluster import ScriptedCluster, start_with_topic
 
 from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.log.strays import Truncation, list_strays
+from logctl.engine.simulation.administrator import configs_request
 from logctl.engine.simulation.client_ledger import InvariantViolation, read_all
 from logctl.engine.simulation.power_cuts import PowerCutSimulation, values_in
 from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
@@ -233,5 +234,44 @@ def test_a_broker_refuses_an_emptied_quorum(has_later_epoch, keeps_running):
         yield lambda: cluster.fatal == {4} and cluster.machines[4].node is None
         assert cluster.machines[4].disk.read_file(segment) == before
         assert list(values_in(cluster.machines[4].disk, "/data/a/orders-0")) == [1]
+
+    cluster.run_script(script())
+
+
+def test_a_broker_refuses_a_quorum_that_has_forgotten_a_setting():
+    cluster = OutageWithObserver()
+
+    def script():
+        yield from start_with_topic(cluster, [4])
+        copies = {node_id: cluster.machines[node_id].disk.copy() for node_id in (1, 2, 3)}
+        cluster.ask(4, configs_request(cluster.ledger.topics["orders"], {"retention.ms": "-1"}), 1)
+        yield lambda: cluster.machines[4].node.broker.image.topic_configs("orders")
+        yield from cluster.stop(1, 2, 3, 4, how="kill")
+        for node_id, copy in copies.items():
+            cluster.machines[node_id].replace_disk(copy)
+        cluster.start(1, 2, 3, 4)
+        yield lambda: cluster.fatal or cluster.machines[4].serves
+        assert cluster.fatal == {4}
+
+    cluster.run_script(script())
+
+
+def test_records_that_a_forgetful_quorum_drops_are_reported_as_a_loss():
+    """Node 3 fails early, and returns with an old copy of node 2, which has forgotten that failure."""
+    cluster = Outage({"log.flush.offset.checkpoint.interval.ms": "60000"})
+
+    def script():
+        yield from start_with_topic(cluster, [1, 2, 3])
+        yield from cluster.write(1, 1)
+        copy = cluster.machines[2].disk.copy()
+        yield from cluster.stop(3)
+        yield from cluster.write(1, 2)
+        yield from cluster.stop(1, 2)
+        cluster.machines[2].replace_disk(copy)
+        cluster.start(2, 3)
+        yield cluster.served
+        cluster.start(1)
+        yield lambda: len(cluster.replica(3).isr) == 3
+        assert cluster.strays(1) == [(Truncation(1, 2, is_loss=True), [2])]
 
     cluster.run_script(script())

@@ -22,9 +22,11 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
     topics = {partition.topic for partition in waiting}
     unexplained.take(lambda finding: finding.check in _EXPLAINED and topic_of(finding) in topics)
     absent = {broker for partition in waiting for broker in partition.absent}
-    first = "if the lost log directory still exists, put it back and restart its node. Then"
+    first = "every replica runs, so"
     if absent:
-        first = f"to lose nothing, start {brokers_text(absent)}. If that is not possible,"
+        first = f"to lose nothing, start {brokers_text(absent)} with all data intact. If that is not possible,"
+    elif any(partition.incomplete for partition in waiting):
+        first = "if the lost log directory still exists, put it back and restart its node. Then"
     effects = [partition.sentence for partition in waiting[:_NAMED_MAX]]
     label = "elect the longest running replicas"
     if len(waiting) > _NAMED_MAX:

@@ -32,7 +32,7 @@ _TITLES: Final = {
     "mixed-builds": "Nodes run different builds",
     "offline-log-dirs": "A log directory accepts no writes",
     "rack-spread": "Replicas use fewer racks than possible",
-    "stray-folders": "An election has lost acknowledged records",
+    "stray-folders": "An election has dropped records",
     "stuck-moves": "A reassignment is stuck",
 }
 _LATE: Final = (

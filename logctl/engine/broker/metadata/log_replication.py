@@ -72,8 +72,8 @@ class MetadataFetchResponse(NamedTuple):
 
 Snapshots = Callable[[], list[OffsetAndEpoch]]
 """Lists the snapshots, newest first."""
-PrepareTruncation = Callable[[int], str | None]
-"""Is called with the offset before a truncation: `lost_history.prepare_truncation`."""
+CheckTruncation = Callable[[int], None]
+"""Is called with the offset before a truncation, and may raise DivergedBelowCommit."""
 
 
 class MetadataLogView:
@@ -163,9 +163,9 @@ class MetadataFetcher:
     """The follower's side. The owner asks `question()` when nothing is on its way, and hands the reply to `take`."""
 
     def __init__(
-        self, view: MetadataLogView, raft: RaftNode, voters: VoterHistory, prepare_truncation: PrepareTruncation
+        self, view: MetadataLogView, raft: RaftNode, voters: VoterHistory, check_truncation: CheckTruncation
     ) -> None:
-        self._prepare_truncation = prepare_truncation
+        self._check_truncation = check_truncation
         self._view = view
         self._voters = voters
         self._log = view.log
@@ -217,7 +217,8 @@ class MetadataFetcher:
                 f"the leader's metadata log diverges from this node's at offset {offset}, "
                 f"below the committed offset {committed}"
             )
-        self._log.truncation.truncate_to(offset, self._prepare_truncation(offset))
+        self._check_truncation(offset)
+        self._log.truncation.truncate_to(offset)
         if self._voters.truncate(offset):
             self._raft.voters_changed(self._voters.voters, now_ms)
 

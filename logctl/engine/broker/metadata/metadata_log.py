@@ -49,11 +49,11 @@ from logctl.engine.broker.metadata.loader import (
 )
 from logctl.engine.broker.metadata.log_replication import (
     PORTION_BYTES,
+    CheckTruncation,
     MetadataFetcher,
     MetadataFetchRequest,
     MetadataFetchResponse,
     MetadataLogView,
-    PrepareTruncation,
     answer,
 )
 from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotKeeper
@@ -131,7 +131,7 @@ class MetadataLog:
         clock: Callable[[], int],
         new_uuid: Callable[[], bytes],
         mark_dirty: Callable[[Log], object],
-        prepare_truncation: PrepareTruncation = lambda offset: None,
+        check_truncation: CheckTruncation = lambda offset: None,
         wall: WallClock | None = None,
         clean: bool = False,
         voters: tuple[int, ...] = (),
@@ -171,7 +171,7 @@ class MetadataLog:
         """`image` is what the records below this offset amount to."""
         self.voters: VoterHistory = stored.voters
         """The voters, as the log names them."""
-        self._copier = MetadataFetcher(self._view, self.raft, self.voters, prepare_truncation)
+        self._copier = MetadataFetcher(self._view, self.raft, self.voters, check_truncation)
         self._disk, self._log_dir = disk, log_dir
         self.snapshots = SnapshotKeeper(
             disk, self._path, stored.log, options, clock, self._wall, self.notes, stored.bytes_behind_snapshot

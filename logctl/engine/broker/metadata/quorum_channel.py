@@ -368,14 +368,13 @@ class QuorumChannel:
     def _refuse_quorum(self, reason: str) -> None:
         self._stopped = True
         directories = "".join(
-            f" Controller {voter.node_id} had directory.id={uuid_text(voter.directory_id)}."
+            f" Controller {voter.node_id} had directory.id={uuid_text(voter.directory_id)} before."
             for voter in self._metadata.raft.voter_set
             if voter.directory_id != ANY_DIRECTORY
         )
         self._on_fatal(
-            f"The controller quorum lacks this node's history: {reason}. This node keeps its partitions and its copy "
-            f"of the metadata log, {self._metadata.log.path}. If a controller's disk was lost or restored, the cluster "
-            f"can be recovered from that copy: {_LOST_METADATA}.{directories}"
+            f"The controller quorum lacks this node's history ({_LOST_METADATA}): {reason}.{directories} This node "
+            f"keeps its partitions and {self._metadata.log.path}, from which the cluster can be recovered"
         )
 
     def _take(self, leader: int, reply: MetadataFetchResponse) -> None:

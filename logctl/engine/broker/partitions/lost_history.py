@@ -1,57 +1,78 @@
-"""Stops a node from following a quorum that lacks the history of the node's records.
+"""Stops a node from following a quorum that lacks the node's history.
 
-That happens when the controllers' disks were emptied or restored from old copies. Following such a quorum would make
-strays of the node's topics, and would reuse leader epochs, so that different records could pass for equal.
+That happens when the controllers' disks were emptied or restored from old copies. Following such a quorum would undo
+changes to topics, settings and access, and would reuse leader epochs, so that different records could pass for equal.
 
-Truncating the end of the metadata log is normal, and a node that has just started has no record of what was committed.
-Its partitions are the evidence: a broker stores records only under a topic and a leader epoch that were committed.
+Truncating the uncommitted end of the metadata log is normal, so a node that has just started needs evidence of what was
+committed. The file `applied-offset-checkpoint` has the offset behind the last change by an administrator that the node
+has applied. The file is not flushed, because an older value only proves less. The partitions are evidence too: a broker
+stores records only under a topic and a leader epoch that were committed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from contextlib import suppress
+from operator import attrgetter, is_
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.metadata.log_replication import DivergedBelowCommit
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.controller.replay import apply
 from logctl.engine.log.directory import read_topic_id
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import UNDEFINED, LeaderEpochs
-from logctl.engine.log.strays import Truncation, stray_path
 from logctl.engine.quorum.first_election import SKIPPED_EPOCHS
 
 if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
+    from logctl.engine.controller.image import Image
+
+_ADMINISTERED: Final = attrgetter("topic_names", "configs", "quotas", "acls", "kept")
 
 
-def prepare_truncation(
-    metadata: MetadataLog, directories: Sequence[LogDir], new_id: Callable[[], bytes], offset: int
-) -> str | None:
-    """Check that the metadata log may be truncated to this offset, and return a folder for the removed records if they
-    are worth keeping. Raises DivergedBelowCommit, DiskFault."""
-    if metadata.high_watermark:
-        return None  # the node has followed this quorum since its start
-    batches = list(metadata.unapplied_batches())
-    kept = [record for batch in batches if batch.header.base_offset < offset for record in batch.records]
-    removed = [record for batch in batches if batch.header.base_offset >= offset for record in batch.records]
-    common = apply(metadata.image, kept)
-    changed = dict.fromkeys((record.topic_id, record.partition_id) for record in removed if hasattr(record, "isr"))
-    for topic_id, number in changed:
-        if name := metadata.stored_image.topic_names.get(topic_id):
-            topic = common.topic_by_id(topic_id)
-            leader_epoch = topic.partitions[number].leader_epoch if topic and number in topic.partitions else UNDEFINED
-            for directory in directories:
-                _roll_back_epochs(directory, LogPosition(name, number), topic_id, leader_epoch)
-    log, whole = metadata.log, apply(common, removed)
-    settings = ("topic_names", "configs", "quotas", "acls", "kept", "features")
-    has_changes = any(getattr(common, name) != getattr(whole, name) for name in settings)
-    if not has_changes or metadata.epoch < log.epoch_at(offset - 1) + SKIPPED_EPOCHS:
-        return None
-    stray = stray_path(log.path, new_id())
-    log.truncation.prepare_stray(stray, Truncation(offset, log.end_offset, is_loss=False))
-    metadata.notes.append(f"The quorum lacks this node's last changes to topics, settings or access, kept in {stray}")
-    return stray
+class HistoryGuard:
+    """`note_applied` listens to the metadata log, and `check_truncation` is called before each truncation."""
+
+    def __init__(self, metadata: MetadataLog, directories: Sequence[LogDir]) -> None:
+        self._metadata = metadata
+        self._directories = directories
+        self._disk, self._path = metadata.log.disk, f"{metadata.log.path}/applied-offset-checkpoint"
+        self._applied_offset = 0
+        with suppress(DiskFault, ValueError):
+            self._applied_offset = min(int(self._disk.read_file(self._path)), metadata.log_end)
+
+    def note_applied(self, old: Image, new: Image, records: list[Any] | None) -> None:
+        """Store the applied offset after a change to topics, settings, quotas, users or ACLs."""
+        offset = self._metadata.applied_offset
+        if offset > self._applied_offset and not all(map(is_, _ADMINISTERED(old), _ADMINISTERED(new))):
+            self._applied_offset = offset
+            with suppress(DiskFault):
+                self._disk.write_file(self._path, b"%d\n" % offset, durable=False)
+
+    def check_truncation(self, offset: int) -> list[tuple[bytes, int]]:
+        """Raise DivergedBelowCommit unless the metadata log may be truncated to this offset. Raises DiskFault.
+
+        Returns the partitions, as (topic id, number), whose changes a quorum without this node has probably forgotten.
+        """
+        metadata = self._metadata
+        if metadata.high_watermark:
+            return []  # the node has followed this quorum since its start
+        if offset < self._applied_offset:
+            raise DivergedBelowCommit("the quorum lacks committed changes to topics, settings, users or ACLs")
+        batches = list(metadata.unapplied_batches())
+        kept = [record for batch in batches if batch.header.base_offset < offset for record in batch.records]
+        removed = [record for batch in batches if batch.header.base_offset >= offset for record in batch.records]
+        common = apply(metadata.image, kept)
+        changed = dict.fromkeys((record.topic_id, record.partition_id) for record in removed if hasattr(record, "isr"))
+        for topic_id, number in changed:
+            if name := metadata.stored_image.topic_names.get(topic_id):
+                topic = common.topic_by_id(topic_id)
+                epoch = topic.partitions[number].leader_epoch if topic and number in topic.partitions else UNDEFINED
+                for directory in self._directories:
+                    _roll_back_epochs(directory, LogPosition(name, number), topic_id, epoch)
+        return list(changed) if metadata.epoch >= metadata.log.epoch_at(offset - 1) + SKIPPED_EPOCHS else []
 
 
 def _roll_back_epochs(directory: LogDir, place: LogPosition, topic_id: bytes, leader_epoch: int) -> None:

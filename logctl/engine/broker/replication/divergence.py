@@ -7,7 +7,7 @@ had every committed record. Every other election passes through an epoch without
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from logctl.engine.controller.leader_election import RECOVERING
@@ -35,6 +35,12 @@ class DivergedLogs:
                 number = record.partition_id
                 self._unclean_epochs[topic.topic_id, number] = topic.partitions[number].leader_epoch
 
+    def note_forgotten(self, partitions: Iterable[tuple[bytes, int]], stored: Image) -> None:
+        """Count the next elections of these partitions as unclean: the quorum has forgotten their in-sync sets."""
+        for topic_id, number in partitions:
+            if topic := stored.topic_by_id(topic_id):
+                self._unclean_epochs[topic_id, number] = topic.partitions[number].leader_epoch + 1
+
     def truncate(self, replica: Replica, offset: int) -> None:
         """Truncate a follower's log to this offset, and write that to the node's log. Raises DiskFault."""
         log = replica.log
@@ -50,8 +56,7 @@ class DivergedLogs:
         if first_offset < end_offset and (is_loss or replica.leader_epoch != epoch + 1):
             stray = stray_path(log.path, self._new_id())
             log.truncation.prepare_stray(stray, Truncation(first_offset, end_offset, is_loss))
-            which = "The leader lacks acknowledged records, which" if is_loss else "The removed records"
-            message += f". {which} are kept in {stray}"
+            message += f". The removed records are kept in {stray}"
         replica.cut(offset, stray)
         if offset < end_offset:
             self._log_event("replication", message)

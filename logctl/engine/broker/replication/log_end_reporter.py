@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.replication.old_copy import OldCopy
 from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, Image, PartitionRegistration, TopicImage
-from logctl.engine.controller.versions import ENGINE_FEATURE, UNFLUSHED_FEATURE
+from logctl.engine.controller.versions import ENGINE_FEATURE, UNFLUSHED_FEATURE, reports_log_ends
 from logctl.wire.errors import WireError
 from logctl.wire.log_ends import LogCondition
 
@@ -40,7 +40,9 @@ class LogEndReporter:
         self._old_copy = OldCopy(broker.metadata)
         previous = broker.metadata.stored_image.brokers.get(broker.node_id)
         features = previous.features if previous else {ENGINE_FEATURE: (0, 0)}
-        self._has_flushed = ENGINE_FEATURE in features and UNFLUSHED_FEATURE not in features
+        # Without any partition's folder, the metadata log may have been copied into an emptied directory.
+        has_logs = any(any(directory.logs()) for directory in broker.replicas.directories)
+        self._has_flushed = has_logs and ENGINE_FEATURE in features and UNFLUSHED_FEATURE not in features
         self._conditions: dict[Key, LogCondition] = {}
         """The replicas that have not been in sync since the start, or since they lost records."""
         self._wanted: dict[Key, None] = {}
@@ -98,7 +100,8 @@ class LogEndReporter:
             if node_id not in partition.replicas or partition.is_in_sync_with_leader(node_id):
                 self._forget(key)
                 continue
-            if partition.directory_of(node_id) == LOST_DIRECTORY:
+            is_put_back = not before and node_id not in partition.holders and key not in self._broker.replicas.losses
+            if partition.directory_of(node_id) == LOST_DIRECTORY and not is_put_back:
                 self._conditions[key] = LogCondition.INCOMPLETE
             is_wrongly_listed = self._conditions.get(key) is LogCondition.INCOMPLETE and node_id in partition.holders
             is_new = before is None or before.leader_epoch != partition.leader_epoch or key not in self._wanted
@@ -147,8 +150,9 @@ class LogEndReporter:
             self._due_ms = self._broker.clock() + _RETRY_MS
 
     def leaderless_logs(self) -> list[LogEnd]:
-        """Describe the logs that wait for a leader."""
-        return list(self._describe(self._wanted))
+        """Describe the logs that wait for a leader; none if the controller may elect without comparing them."""
+        all_report = all(reports_log_ends(broker.features) for broker in self._broker.image.brokers.values())
+        return list(self._describe(self._wanted)) if all_report and not self._has_failed else []
 
     def _describe(self, keys: Iterable[Key]) -> Iterator[LogEnd]:
         """Describe these logs, except those that cannot be opened."""
