@@ -8,14 +8,18 @@ had every committed record. Every other election passes through an epoch without
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.controller.leader_election import RECOVERING
 from logctl.engine.log.strays import Truncation, stray_path
+from logctl.wire.errors import KAFKA_STORAGE_ERROR, WireError
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.controller.image import Image
+
+_SMALL_COPY_BYTES: Final = 256 << 10
+"""So much is copied in a full log directory too."""
 
 
 class DivergedLogs:
@@ -42,7 +46,7 @@ class DivergedLogs:
                 self._unclean_epochs[topic_id, number] = topic.partitions[number].leader_epoch + 1
 
     def truncate(self, replica: Replica, offset: int) -> None:
-        """Truncate a follower's log to this offset, and write that to the node's log. Raises DiskFault."""
+        """Truncate a follower's log to this offset, and write that to the node's log. Raises DiskFault, WireError."""
         log = replica.log
         end_offset, first_offset = log.written_end, max(offset, log.local_start_offset)
         epoch = log.epoch_at(first_offset)
@@ -54,6 +58,9 @@ class DivergedLogs:
         )
         stray = None
         if first_offset < end_offset and (is_loss or replica.leader_epoch != epoch + 1):
+            segment, position = log.history.locate(first_offset)
+            if (size_bytes := segment.size - position) > _SMALL_COPY_BYTES and not replica.has_space_for(size_bytes):
+                raise WireError(KAFKA_STORAGE_ERROR, "The disk has no space to keep the records that the leader lacks")
             stray = stray_path(log.path, self._new_id())
             log.truncation.prepare_stray(stray, Truncation(first_offset, end_offset, is_loss))
             message += f". The removed records are kept in {stray}"
