@@ -288,7 +288,8 @@ def _given_up(evidence: Evidence) -> Iterator[Cause]:
             f"Group {name} has given up records",
             given_up_text(lag.partitions),
             hint="the brokers' logs have all offsets; produce these records again to retry them, and set the group's "
-            f"{TOPIC_SETTING} to collect such records. This warning ends an hour after the latest record",
+            f"{TOPIC_SETTING} to collect later ones. That setting ends this warning, as does an hour without such a "
+            "record",
             remedies=[_show_record("show the latest record", entry.topic, entry.partition, given_up.latest_offset)],
         )
 

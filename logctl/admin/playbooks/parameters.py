@@ -58,7 +58,7 @@ TYPES: Final[Mapping[str, ValueType]] = {
     "integer": VALUE_TYPES[int],
     "number": VALUE_TYPES[float],
     "boolean": VALUE_TYPES[bool],
-    "duration": ValueType(_duration, "a duration such as 90s, 10m or 2h"),
+    "duration": ValueType(_duration, "a duration such as 90s, 10m (minutes), 2h or 180d"),
     "list": ValueType(_list, "a list: a,b,c"),
     "topic": ValueType(_topic, "a valid topic name"),
     "group": ValueType(_text, "a valid group name"),

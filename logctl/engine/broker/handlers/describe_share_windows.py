@@ -1,4 +1,4 @@
-"""DescribeShareWindows (20009), versions 0-1: the windows of share groups, and their first unfinished records.
+"""DescribeShareWindows (20009), versions 0 and 1: the windows of share groups, and their first unfinished records.
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each share partition that a
 member has in its share session: the records in flight, available again and finished, the limit of the window, and the
