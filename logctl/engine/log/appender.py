@@ -49,6 +49,8 @@ if TYPE_CHECKING:
     from logctl.engine.log.log import Log
 
 _RARE: Final = records.CONTROL | records.LOG_APPEND_TIME
+_FLUSH_AT_ROLL_MAX_BYTES = 32 << 20
+"""More is unflushed with log.flush.policy=os, and flushing that would hold up all requests."""
 _NEVER_MS: Final = 1 << 63
 _AT_ONCE: Final = -1
 _STAMP: Final = struct.Struct(">qii")
@@ -327,6 +329,8 @@ class Appender:
         try:
             for sealed in self._sealed:
                 self._write_to(sealed.segment, sealed.staged)
+                if self._config.compacts:
+                    self._flush_sealed(sealed)
             if self._staged:
                 self._write_to(segment, self._staged)
             if self._aborted_now:
@@ -355,6 +359,22 @@ class Appender:
         else:
             log.unflushed.paths |= {file.path}
             log.unflushed.has_closed_files = True
+
+    def _flush_sealed(self, sealed: _Sealed) -> None:
+        """Flush a compacted log's segment before the next one is created. Raises DiskFault.
+
+        After a power cut, a lost end of the segment would look like a gap from compaction (`gaps.py`).
+        """
+        log, segment = self.log, sealed.segment
+        if sealed.end_offset <= log.flushed_end or not segment.size:
+            return
+        unflushed_share = min((sealed.end_offset - log.flushed_end) / (sealed.end_offset - segment.base), 1)
+        if unflushed_share * segment.size <= _FLUSH_AT_ROLL_MAX_BYTES:
+            try:
+                segment.file().sync()
+            except DiskFault as fault:
+                log.fence(fault)
+                raise
 
     def _write_aborted(self) -> None:
         """Append this round's entries to the transaction indexes: all of them, or none. Raises DiskFault."""
