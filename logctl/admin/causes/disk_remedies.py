@@ -58,6 +58,12 @@ def disk_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
     return [*quota, limit.remedy, *moves, show]
 
 
+def uncompactable_topics(evidence: Evidence) -> set[str]:
+    """Return the topics whose compaction has failed on a broker whose disk is still full."""
+    full = tuple(f" on broker {fault.broker}" for fault in evidence.view.storage_faults.log_dirs if fault.is_full)
+    return {name.partition(" ")[0].rpartition("-")[0] for name in evidence.view.uncompacted if name.endswith(full)}
+
+
 def is_retention_late(evidence: Evidence, volume: FillingVolume) -> bool:
     """Whether the writes until retention frees space would fill the volume, now or once the topic is at a limit."""
     retention = evidence.retention.get(volume.topic or "")
@@ -118,6 +124,8 @@ def _retention_remedy(evidence: Evidence, volume: FillingVolume) -> _Limit | Non
         return None
     retention, sizes = evidence.retention[topic], volume.replica_sizes
     if not retention.deletes:
+        if topic in uncompactable_topics(evidence):
+            return None
         return _Limit(change_remedy(f"compact {topic}", "compact trigger", topics=[topic]), 0)
     level_bytes = _level_bytes(evidence, volume, retention)
     if evidence.view.topics[topic].internal or level_bytes is None:
@@ -259,13 +267,16 @@ def _copies(evidence: Evidence, volume: FillingVolume) -> int:
 
 
 def _move_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
-    """Balancing helps if a broker on another, emptier volume holds clearly fewer bytes."""
+    """Balancing helps if a broker on another, emptier volume holds clearly fewer bytes, and can take a replica."""
     view = evidence.view
     held = {broker: sum(entry.size_bytes for entry in directories) for broker, directories in view.log_dirs.items()}
     here = max(held[broker] for broker in volume.brokers)
+    partitions = (partition for topic in view.topics.values() if not topic.internal for partition in topic.partitions)
+    assignments = {partition.replicas for partition in partitions}
+    movable = [replicas for replicas in assignments if set(replicas).intersection(volume.brokers)]
     for broker in held.keys() - volume.brokers:
         shares = [entry.used_share for entry in view.log_dirs[broker] if entry.used_share is not None]
         is_emptier = held[broker] < 0.8 * here and max(shares, default=1) < volume.share - 0.1
-        if is_emptier and volume.topic and not view.moves:
+        if is_emptier and volume.topic and not view.moves and any(broker not in replicas for replicas in movable):
             return [change_remedy("move replicas to emptier brokers", "reassign execute", balance="bytes")]
     return []

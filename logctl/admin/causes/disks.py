@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.causes.disk_remedies import disk_remedies, is_retention_late, retention_obstacle
+from logctl.admin.causes.disk_remedies import disk_remedies, is_retention_late, retention_obstacle, uncompactable_topics
 from logctl.admin.causes.evidence import Evidence, LocalRetention, RetentionRules, Unexplained, effects_of, severity_of
 from logctl.admin.causes.model import Cause, brokers_text, cause
 from logctl.admin.causes.volumes import FillingVolume, filling_volumes
@@ -22,9 +22,16 @@ _NOTABLE_SHARE: Final = 0.01
 
 def disk_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
     full = {(fault.broker, fault.path) for fault in evidence.view.storage_faults.log_dirs if fault.is_full}
+    full_by_topic: dict[str | None, list[FillingVolume]] = {}
     for volume in filling_volumes(evidence):
-        is_full = any((directory.broker, directory.path) in full for directory in volume.directories)
-        yield (_disk_full if is_full else _disk_filling)(evidence, volume, unexplained)
+        if any((directory.broker, directory.path) in full for directory in volume.directories):
+            logs_bytes = sum(directory.size_bytes for directory in volume.directories)
+            topic = volume.topic if 2 * logs_bytes >= volume.total_bytes - volume.free_bytes else None
+            full_by_topic.setdefault(topic, []).append(volume._replace(topic=topic))
+        else:
+            yield _disk_filling(evidence, volume, unexplained)
+    for volumes in full_by_topic.values():
+        yield _disk_full(evidence, volumes, unexplained)
 
 
 def _take_findings(volume: FillingVolume, unexplained: Unexplained) -> list[HealthFinding]:
@@ -32,27 +39,33 @@ def _take_findings(volume: FillingVolume, unexplained: Unexplained) -> list[Heal
     return unexplained.take(lambda finding: (finding.subject, finding.log_dir) in paths)
 
 
-def _disk_full(evidence: Evidence, volume: FillingVolume, unexplained: Unexplained) -> Cause:
-    """Return the cause for a volume on which logctl's nodes refuse records. They apply retention at once there."""
-    findings = _take_findings(volume, unexplained)
+def _disk_full(evidence: Evidence, volumes: list[FillingVolume], unexplained: Unexplained) -> Cause:
+    """Return one cause for the volumes that the same topic has filled, and on which logctl's nodes refuse records. The
+    remedies fit the smallest volume."""
+    findings = [finding for volume in volumes for finding in _take_findings(volume, unexplained)]
+    brokers = {broker for volume in volumes for broker in volume.brokers}
+    volume = min(volumes, key=lambda volume: volume.total_bytes)
     if _are_only_full_brokers_behind(evidence):
         findings += unexplained.take_check("under-replicated", "at-min-isr", "under-min-isr", "no-preferred-leader")
     volume = volume._replace(topic_rate=0.0)  # a quota for producers would free nothing
     retention = evidence.retention.get(volume.topic or "")
     if volume.topic is None:
         hint = FREE_SPACE_HINT
+    elif volume.topic in uncompactable_topics(evidence):
+        hint = f"topic {volume.topic} has no room for its compaction: trim or delete a topic, {FREE_SPACE_HINT}"
     elif retention is not None and (retention.local is not None or not retention.deletes):
         hint = _hint(evidence, volume)
     else:
         hint = (
             f"`logctl topic trim {volume.topic} --to-latest`, a shorter retention.ms, or `logctl topic delete` deletes "
-            "records and frees their space within seconds; to keep the records, enlarge the volume"
+            "records and frees their space within seconds; to keep the records, enlarge the volume, or move other "
+            "programs' data off it"
         )
     return cause(
         "disk-filling",
         "critical",
         f"broker {volume.brokers[0]}",
-        f"Disk full ({brokers_text(volume.brokers)})",
+        f"Disk full ({brokers_text(brokers)})",
         f"the volume accepts no records, but reads and consumer groups go on; {_culprit_text(volume)}",
         hint=hint,
         effects=effects_of(findings),

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 from typing import Final
 
+from logctl.admin.causes.disk_remedies import uncompactable_topics
 from logctl.admin.causes.evidence import (
     PARTITION_FAULTS,
     Evidence,
@@ -96,15 +97,16 @@ def compaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[
     if found:
         failed = evidence.view.uncompacted
         topics = sorted({name.partition(" ")[0].rpartition("-")[0] for name in failed})
+        retried = sorted(set(topics) - uncompactable_topics(evidence))
         yield cause(
             "uncompacted-log",
             severity_of(found),
             f"topic {topics[0]}" if len(topics) == 1 else "cluster",
             f"Cannot compact {listed(topics, 2)}",
             f"compaction failed in {counted(len(failed), 'log')}: {next(iter(failed.values()))}",
-            hint=found[0].hint,
+            hint=found[0].hint if retried else "free space on the full disk first: compaction needs room for a segment",
             effects=effects_of(found),
-            remedies=[change_remedy("retry the compaction", "compact trigger", topics=topics)],
+            remedies=[change_remedy("retry the compaction", "compact trigger", topics=retried)] if retried else [],
         )
 
 

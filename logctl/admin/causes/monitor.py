@@ -25,6 +25,7 @@ from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.local_node import emptied_beside
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.plugins import hooks
+from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -147,7 +148,9 @@ def _with_volume_settings(cluster: Cluster, evidence: Evidence, deadline: Deadli
     retention = {**evidence.retention, **read_retention(cluster, shrunk - blamed.keys(), deadline)}
     for topic, found in read_retention(cluster, blamed, deadline).items():
         timed = with_timing(cluster, topics[topic], found, blamed[topic], deadline)
-        retention[topic] = with_uploads(cluster, topic, timed, deadline)
+        directories = (entry for volume in volumes if volume.topic == topic for entry in volume.directories)
+        segment_bytes = effective_segment_bytes(cluster, timed.segment_bytes, directories)
+        retention[topic] = with_uploads(cluster, topic, timed._replace(segment_bytes=segment_bytes), deadline)
     return evidence._replace(retention=retention)
 
 

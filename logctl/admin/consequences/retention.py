@@ -24,6 +24,7 @@ from logctl.admin.configs.losses import (
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
@@ -277,7 +278,9 @@ def _remote_parts(cluster: Cluster, topic: str, deadline: Deadline) -> dict[Topi
 
 
 def _segment_bytes(cluster: Cluster, topic: str, deadline: Deadline) -> int:
-    return int(_setting(cluster, topic, "segment.bytes", deadline) or 1 << 30)
+    segment_bytes = int(_setting(cluster, topic, "segment.bytes", deadline) or 1 << 30)
+    directories = describe_log_dirs(cluster, deadline, topics={topic: [0]}).found
+    return effective_segment_bytes(cluster, segment_bytes, directories)
 
 
 def _setting(cluster: Cluster, topic: str, name: str, deadline: Deadline) -> str | None:

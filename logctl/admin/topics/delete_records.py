@@ -169,6 +169,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     about = "" if None in sizes else f", about {sum(filter(None, sizes)):,} bytes"
     ends = (f"partition {number} before offset {offset}" for (_, number), (offset, _) in mine.items())
     sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
+    sentence += "; disk space returns only in whole segments" if about else ""
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
     return Step("log.trim", sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
 

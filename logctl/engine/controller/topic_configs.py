@@ -193,7 +193,7 @@ _TABLE: Final = (
     ),
     config(
         "segment.bytes", "int", "1073741824", at_least(1048576), "log.segment.bytes",
-        "* Size at which a new segment file is rolled. Retention works in whole segments.",
+        "* Size at which a new segment file is rolled, or less on a small volume. Retention works in whole segments.",
     ),
     config(
         "segment.index.bytes", "int", "10485760", at_least(4), "log.index.size.max.bytes",

@@ -146,6 +146,12 @@ class Appender:
     def is_staging(self) -> bool:
         return self._mark is not None
 
+    @property
+    def unwritten_bytes(self) -> int:
+        """The size of the staged batches, also of those in segments that have rolled since the last write."""
+        segments = (self.log.active, *(sealed.segment for sealed in self._sealed))
+        return sum(segment.staged_size - segment.size for segment in segments)
+
     def take_latest_epoch(self) -> None:
         """Call after a change of the leader epochs that no append has made."""
         self._last_epoch = self.log.epochs.latest
@@ -463,7 +469,7 @@ class Appender:
         if segment.staged_size == 0 or segment.index_is_full(config.segment_index_bytes):
             self._roll_size = _AT_ONCE
             return
-        self._roll_size = config.segment_bytes
+        self._roll_size = self.log.roll_size_bytes()
         first = segment.earliest_timestamp()
         if first >= 0:
             self._roll_ms = first + config.longest_segment_ms - self._jitter_ms()
@@ -471,7 +477,7 @@ class Appender:
     def _begin_segment(self, segment: Segment, timestamp: int, now_ms: int) -> None:
         segment.first_timestamp = timestamp
         segment.created_ms = now_ms
-        self._roll_size = self._config.segment_bytes
+        self._roll_size = self.log.roll_size_bytes()
         self._roll_ms = _NEVER_MS
         if timestamp >= 0:
             self._roll_ms = timestamp + self._config.longest_segment_ms - self._jitter_ms()

@@ -22,6 +22,7 @@ from collections.abc import Callable
 from typing import Any
 from weakref import proxy
 
+from logctl.common.segment_size import roll_size_bytes
 from logctl.engine.log.appender import Appended, Appender
 from logctl.engine.log.checks import LogChecks
 from logctl.engine.log.config import LogConfig
@@ -230,6 +231,14 @@ class Log:
     def config(self, config: LogConfig) -> None:
         self._config = config
         self.appender.configure(config)
+
+    def roll_size_bytes(self) -> int:
+        """Return the size limit of a segment. The volume is measured each time, because it can be enlarged."""
+        try:
+            volume_bytes, _ = self.disk.space(self.path)
+        except DiskFault:  # the next write reports the fault
+            volume_bytes = 0
+        return roll_size_bytes(self._config.segment_bytes, volume_bytes)
 
     @property
     def name(self) -> str:

@@ -58,7 +58,7 @@ class DiskSpace(UnlimitedSpace):
         """What a full directory needs beyond the headroom, so that the next batch does not fill it again."""
         self.size_bytes = 0
         self.missing_bytes = 0
-        """What must be freed before a full directory accepts records again."""
+        """What must be freed before a full directory accepts records again. Blocks reserved for root are left out."""
 
     def for_topic(self, topic: str) -> UnlimitedSpace:
         """Return the space that limits the topic's replicas in this directory."""
@@ -73,7 +73,7 @@ class DiskSpace(UnlimitedSpace):
         """Why a full directory refuses records."""
         if self.missing_bytes <= 0:
             return "the free space is too small for the records, or a disk quota is reached"
-        return f"the volume is full, and {-(-self.missing_bytes >> 20)} MiB must be freed"
+        return f"the volume is full, and at least {-(-self.missing_bytes >> 20)} MiB must be freed"
 
     def measure(self, pending_bytes: int = 0, *, creates_reserve: bool = False) -> None:
         """Refill the reserve file, and decide whether the directory is full. `pending_bytes` are about to be written.

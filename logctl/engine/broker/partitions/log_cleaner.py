@@ -70,11 +70,12 @@ class CleanerSettings(NamedTuple):
 
 
 class CleaningFailure(NamedTuple):
-    """Why a log could not be cleaned, and when it is tried again."""
+    """Why a log could not be cleaned, and when it is tried again. `was_full`: its directory refused records."""
 
     reason: str
     retry_ms: int
     pause_ms: int
+    was_full: bool = False
 
 
 class LastCleaning(NamedTuple):
@@ -237,10 +238,18 @@ class LogCleaner:
         for known in (self._triggered, self.failures, self.last):
             for replica in [replica for replica in known if replica.removed]:
                 del known[replica]
+        for replica in [replica for replica in self.failures if self._is_failure_obsolete(replica)]:
+            del self.failures[replica]
         if now_ms < self._all_due_ms:
             return deque(self._triggered)
         self._all_due_ms = now_ms + self.settings.backoff_ms
         return deque(dict.fromkeys([*self._replicas.of_compacted_topics(), *self._triggered]))
+
+    def _is_failure_obsolete(self, replica: Replica) -> bool:
+        """Return whether the log's full directory has space again, or the log has been emptied."""
+        if self.failures[replica].was_full and not self._replicas.log_dir_of(replica).is_full:
+            return True
+        return replica.awake and replica.log.start_offset == replica.log.end_offset
 
     def _look_at(self, replica: Replica, survey: _Survey, now_ms: int) -> bool:
         """Measure a log if it may be cleaned now; whether that took any time."""
@@ -255,6 +264,8 @@ class LogCleaner:
                 del self._triggered[replica]
         elif found.is_due(replica.log.config.min_cleanable_dirty_ratio):
             rank = found.ratio
+        elif not found.dirty_bytes:
+            self.failures.pop(replica, None)
         if rank > survey.best_rank and self._is_checked(replica):
             survey.best, survey.best_rank = replica, rank
         return True
@@ -362,6 +373,10 @@ class LogCleaner:
     def _replace(self, task: CleaningTask, group: CleanedGroup, now_ms: int) -> None:
         try:
             replaced = task.log.retention.replace_segments(group.replaced, group.cleaned, self._wall.at(now_ms))
+            task.directory.space.measure()
+            if task.directory.is_full:  # the next group needs the space of the replaced segments
+                task.log.retention.end_delays()
+                task.log.retention.purge_deleted(self._wall.at(now_ms))
         except DiskFault as fault:
             self._fail(task, fault, now_ms)
             if task.log.failed is not None:
@@ -400,7 +415,9 @@ class LogCleaner:
         if not isinstance(problem, DiskFault):
             pause_ms, again = _NEVER_MS, f"run `logctl compact trigger {task.replica.topic}` to retry"
         self._triggered.pop(task.replica, None)
-        self.failures[task.replica] = CleaningFailure(problem.message, now_ms + pause_ms, pause_ms)
+        task.directory.space.measure()  # without the files of the abandoned round
+        was_full = isinstance(problem, DiskFault) and task.directory.is_full
+        self.failures[task.replica] = CleaningFailure(problem.message, now_ms + pause_ms, pause_ms, was_full)
         self._log_event("compaction", f"{task.log.name} cannot be compacted: {problem.message}; {again}")
         if isinstance(problem, DamagedSegment):
             self._replicas.damages.found(DamagedReplica(task.replica, problem.suspicion))

@@ -352,7 +352,7 @@ class Replica(WatchKey):
         """Measure the volume, unless it is full already, and return whether it takes these records."""
         if not self.space.is_full:
             logs = (replica.log for replica in self._appends.staged if replica.space is self.space)
-            self.space.measure(size_bytes + sum(log.active.staged_size - log.active.size for log in logs))
+            self.space.measure(size_bytes + sum(log.appender.unwritten_bytes for log in logs))
         return not self.space.is_full
 
     def append_own(self, batch: memoryview, now_ms: int) -> None:

@@ -109,7 +109,7 @@ def plan_round(
             for producer_id, state in log.producers.items()
         },
         aborted=log.aborted_transactions(segments[0].base, found.bound),
-        segment_bytes=config.segment_bytes,
+        segment_bytes=log.roll_size_bytes(),
         segment_index_bytes=config.segment_index_bytes,
         interval_bytes=config.index_interval_bytes,
         delete_retention_ms=config.delete_retention_ms,

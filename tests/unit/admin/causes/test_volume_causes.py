@@ -22,6 +22,7 @@ from support.fakes.cluster_views import (
     labels,
     sampled,
     titles,
+    topic,
 )
 
 from logctl.admin.causes.evidence import ProducerQuota, RetentionRules
@@ -177,6 +178,39 @@ def test_a_directory_that_refuses_records_is_one_cause_with_its_volume():
     assert (cause["title"], verdict(judge(view))) == ("Disk full (broker 1)", "critical")
     assert cause["hint"].startswith("`logctl topic trim orders --to-latest`")
     assert any(command.startswith("config set retention.ms=1m") for command in commands(cause))
+
+
+def with_full_brokers(brokers, size_mib):
+    log_dirs = {node: directory(node, {("orders", 0): MIB}) for node in BROKERS}
+    log_dirs |= {node: directory(node, {("orders", 0): size_mib * MIB}, 60 * MIB, GIB) for node in brokers}
+    faults = tuple(LogDirFault(node, f"/data/{node}", False, "full", "", is_full=True) for node in brokers)
+    return SOUND._replace(log_dirs=log_dirs, storage_faults=StorageFaults(log_dirs=faults))
+
+
+def test_volumes_that_one_topic_has_filled_are_one_cause():
+    rules = RetentionRules(retention_ms=60_000, segment_bytes=16 * MIB)
+    [cause] = causes(with_full_brokers(BROKERS, 900), retention={"orders": rules})
+    assert cause["title"] == "Disk full (brokers 1, 2, 3)"
+    assert commands(cause)[0].startswith("config set retention.bytes=")
+
+
+def test_no_topic_is_blamed_for_a_full_volume_that_mostly_holds_other_files():
+    cause = causes(with_full_brokers([1], 300), retention=RULES)[0]
+    assert "move other programs' data" in cause["hint"]
+    assert commands(cause) == ["logdir list"]
+
+
+@pytest.mark.parametrize(("replicas", "is_offered"), [((1, 2), True), ((1, 2, 3), False)])
+def test_a_move_needs_a_broker_without_the_replica(replicas, is_offered):
+    view = with_full_brokers([1], 900)._replace(topics=topic("orders", 1, replicas, replicas))
+    assert ("reassign execute --balance bytes" in commands(causes(view, retention=RULES)[0])) == is_offered
+
+
+def test_a_failed_compaction_is_not_proposed_while_the_disk_is_full():
+    view = with_full_brokers(BROKERS, 900)._replace(uncompacted={"orders-0 on broker 1": "No space left on device"})
+    reported = causes(view, retention={"orders": RetentionRules(deletes=False)})
+    assert [cause["kind"] for cause in reported] == ["disk-filling", "uncompacted-log"]
+    assert "trigger" not in str(reported)
 
 
 def full_of_orders(rules, *sizes_mib):

@@ -29,6 +29,7 @@ def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
     assert (
         step.sentence
         == "delete 30 records of topic a, about 450 bytes: partition 0 before offset 30, partition 1 before offset 10"
+        "; disk space returns only in whole segments"
     )
     assert (step.risk, step.undo) == (Risk.DESTRUCTIVE, None)
     assert step.arguments == {"cuts": [["a", 0, 30], ["a", 1, 10]]}

@@ -35,9 +35,9 @@ def started(disk, **configs):
     return node
 
 
-def append(node, topic):
+def append(node, topic, key=b"key", size_bytes=20_000):
     """Stage a batch, and return the error code."""
-    batch = build_batch([NewRecord(b"key", bytes(20_000), (), node.now_ms)])
+    batch = build_batch([NewRecord(key, bytes(size_bytes), (), node.now_ms)])
     try:
         node.broker.replicas.get(topic, 0).append(memoryview(batch), -1, node.now_ms)
     except WireError as error:
@@ -98,6 +98,45 @@ def test_the_active_segment_is_freed_without_the_check_interval_and_the_delete_d
     assert append(node, "orders") == errors.KAFKA_STORAGE_ERROR
     pass_seconds(node, 10)
     assert append(node, "orders") == errors.NONE
+
+
+def filled(volume_mib, **configs):
+    """Return a node whose volume one partition has filled. Every third record has a key of its own."""
+    node = started(SimulatedDisk(Random(1), volume_mib * MIB), **configs)
+    number = 0
+    while append(node, "clicks", b"key" if number % 3 else b"%d" % number, 100_000) == errors.NONE:
+        number += 1
+    node.settle()
+    return node
+
+
+def test_a_partial_trim_frees_a_small_volume():
+    node = filled(8)
+    node.ask(DeleteRecordsRequest([DeleteRecordsTopic("clicks", [DeleteRecordsPartition(0, 50)])], 1000), 2)
+    pass_seconds(node, 5)
+    assert append(node, "clicks") == errors.NONE
+
+
+@pytest.mark.parametrize("configs", [{"retention_bytes": str(4 * MIB)}, {"cleanup_policy": "compact"}], ids=str)
+def test_a_small_volume_is_freed_although_more_than_the_headroom_is_kept(configs):
+    node = filled(16, **configs)
+    pass_seconds(node, 20)
+    assert (append(node, "clicks"), node.broker.cleaner.totals.failures) == (errors.NONE, 0)
+    assert 4 * MIB < node.broker.replicas.get("clicks", 0).log.size_bytes < 7 * MIB
+
+
+@pytest.mark.parametrize("remedy", ["trim", "enlarge"])
+def test_a_compaction_failure_ends_with_its_reason(remedy):
+    node = filled(2, cleanup_policy="compact")
+    log = node.broker.replicas.get("clicks", 0).log
+    pass_seconds(node, 20)
+    assert node.broker.cleaner.failures
+    if remedy == "trim":
+        log.delete_before(log.end_offset)
+    else:
+        log.disk.capacity_bytes *= 8
+    pass_seconds(node, 16)
+    assert not node.broker.cleaner.failures
 
 
 @pytest.mark.parametrize(("size_gib", "reserve_mib"), [(100, 4), (8, 32)])
