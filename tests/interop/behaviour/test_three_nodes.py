@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
@@ -152,6 +153,11 @@ def test_who_was_not_in_sync_leads_only_when_that_is_said(
         reference.script("kafka-leader-election", "--election-type", "unclean", "--topic", name, "--partition", "1")
         assert (column(logctl, name, "leader"), column(logctl, name, "isr")) == ([2, 2], [[2], [2]])
         assert logctl("record", "consume", name, "-p", "0", "--from", "beginning").out == ""
+    if cluster.offers("DescribeDamage"):
+        logctl("cluster", "health", "under-replicated", "--wait", "--timeout", "30s")
+        [stray] = set(re.findall(r"kept in (\S+-stray)", logctl("cluster", "health", "stray-folders", code=1).out))
+        assert b"lost" in Path(stray, f"{0:020}.log").read_bytes()
+        shutil.rmtree(stray)
     logctl("cluster", "health", "--wait", "--timeout", "30s")
     assert column(logctl, name, "leader") == [2, 2]
     assert [sorted(isr) for isr in column(logctl, name, "isr")] == [[2, 3], [2, 3]]
