@@ -154,14 +154,14 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
     if retention is not None and not retention.deletes:
         return (
             f"topic {volume.topic} has cleanup.policy=compact, so retention frees no space: "
-            "trigger a compaction, or enlarge the volume"
+            "trigger a compaction; if that frees nothing, the current keys need the space, so enlarge the volume"
         )
     if retention is not None and retention.local is not None:
         return _tiered_hint(volume.topic, retention.local, is_late=is_retention_late(evidence, volume))
     if retention_obstacle(evidence, volume):
         return (
             "without further writes, only retention.ms removes an active segment, and `topic trim` does not; "
-            "a lowered retention.ms or retention.bytes keeps deleting new records: once the space is free, restore "
+            "a lowered retention.ms or retention.bytes keeps deleting new records: if you lower them, later restore "
             "both and segment.bytes with `logctl audit undo ID` (`logctl audit list` shows the id)"
         )
     if volume.paused_s:

@@ -257,12 +257,14 @@ class LogCleaner:
         if found is None:
             return False
         rank = 0.0
+        # In a full directory no record arrives that would raise the dirty ratio.
+        min_ratio = 0 if replica.space.is_full else replica.log.config.min_cleanable_dirty_ratio
         if replica in self._triggered:
             if found.bound > found.first_dirty_offset or found.bound >= self._triggered[replica]:
                 rank = _TRIGGERED_RANK
             elif found.held_by == MIN_LAG:
                 del self._triggered[replica]
-        elif found.is_due(replica.log.config.min_cleanable_dirty_ratio):
+        elif found.is_due(min_ratio):
             rank = found.ratio
         elif not found.dirty_bytes:
             self.failures.pop(replica, None)

@@ -117,7 +117,11 @@ def test_a_partial_trim_frees_a_small_volume():
     assert append(node, "clicks") == errors.NONE
 
 
-@pytest.mark.parametrize("configs", [{"retention_bytes": str(4 * MIB)}, {"cleanup_policy": "compact"}], ids=str)
+@pytest.mark.parametrize(
+    "configs",
+    [{"retention_bytes": str(4 * MIB)}, {"cleanup_policy": "compact", "min_cleanable_dirty_ratio": "1"}],
+    ids=str,
+)
 def test_a_small_volume_is_freed_although_more_than_the_headroom_is_kept(configs):
     node = filled(16, **configs)
     pass_seconds(node, 20)
