@@ -49,7 +49,7 @@ class ElectionRules:
         """The terms once these records hold."""
         return ElectionRules(self.controller._replace(image=apply(self.image, records)))
 
-    def least_in_sync(self, topic: TopicImage, replicas: Iterable[int]) -> int:
+    def min_isr(self, topic: TopicImage, replicas: Iterable[int]) -> int:
         """The lowest min.insync.replicas that any of these replicas applies to the topic as its leader. Below it no
         leader commits a record, so a replica that leaves the in-sync set then stays complete."""
         least: int = self._value(topic, _LEAST)
@@ -77,7 +77,7 @@ class ElectionRules:
         least: int = self._topic_configs.value(_LEAST)
         return least
 
-    def may_lose(self, topic: TopicImage) -> bool:
+    def allows_unclean_election(self, topic: TopicImage) -> bool:
         """unclean.leader.election.enable of a topic: whether a replica that lacks records may lead."""
         allowed: bool = self._value(topic, "unclean.leader.election.enable")
         return allowed

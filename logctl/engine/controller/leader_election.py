@@ -117,7 +117,7 @@ def _choose(
     last = [*before.isr, *before.last_known_elr][:1]
     if not target.isr and not eligible and last and last[0] in there:
         return _Choice(last[0], (last[0],), recovering=True)
-    if there and (wish is ElectionOptions.UNCLEAN or terms.may_lose(topic)):
+    if there and (wish is ElectionOptions.UNCLEAN or terms.allows_unclean_election(topic)):
         return _Choice(there[0], (there[0],), recovering=True)
     return _Choice(NO_LEADER, target.isr)
 
@@ -138,7 +138,7 @@ def _with_eligible(
 ) -> PartitionRegistration:
     if not terms.keeps_eligible:
         return _with_leftovers(settled, lost)
-    has_enough = len(settled.isr) >= min(terms.least_in_sync(topic, settled.replicas), len(settled.replicas))
+    has_enough = len(settled.isr) >= min(terms.min_isr(topic, settled.replicas), len(settled.replicas))
     if has_enough and settled.leader != NO_LEADER:
         return settled._replace(elr=(), last_known_elr=())
     eligible = _others((*before.isr, *before.elr), settled, lost)

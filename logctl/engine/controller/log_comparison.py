@@ -93,13 +93,13 @@ def _choose(
         if partition.holders and partition.holders <= unflushed:
             leader = longest(candidates)
             return _Winner(leader, is_unclean=leader not in partition.isr)
-    return _Winner(longest(candidates), is_unclean=True) if rules.may_lose(topic) else None
+    return _Winner(longest(candidates), is_unclean=True) if rules.allows_unclean_election(topic) else None
 
 
 def _has_enough_reports(rules: ElectionRules, topic: TopicImage, partition: PartitionRegistration, logs: Logs) -> bool:
     """Return whether a second undamaged replica has reported, or the partition does not wait for one."""
     replicas = partition.replicas
-    if len(replicas) < 3 or rules.least_in_sync(topic, replicas) < 2 or len(logs) == len(replicas):
+    if len(replicas) < 3 or rules.min_isr(topic, replicas) < 2 or len(logs) == len(replicas):
         return True
 
     def is_damaged(broker_id: int, log: LogEnd) -> bool:

@@ -30,8 +30,8 @@ def _could_go_back(terms: ElectionRules, partition: PartitionRegistration) -> bo
     return partition.leader not in (wanted, NO_LEADER) and wanted in partition.isr and terms.may_lead(partition, wanted)
 
 
-def give_back(controller: Controller) -> Decision[int]:
-    """Preferred replicas that are in sync lead again; the answer is how many."""
+def elect_preferred_leaders(controller: Controller) -> Decision[int]:
+    """Elect the preferred replicas that are in sync; the response is their number."""
     terms = ElectionRules(controller)
     wanted = (place for place in _places(terms.image) if _could_go_back(terms, place[2]))
     return _elected(terms, wanted, ElectionOptions.PREFERRED)

@@ -112,7 +112,7 @@ def _before_it(terms: ElectionRules, topic: TopicImage, partition: PartitionRegi
     )
     if not _loses_records(partition, old):
         return target
-    if not terms.may_lose(topic):
+    if not terms.allows_unclean_election(topic):
         raise WireError(
             errors.INVALID_REPLICA_ASSIGNMENT,
             "Cancelling the reassignment would lose records: only the new replicas are in sync. Wait for an old "

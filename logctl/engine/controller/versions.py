@@ -2,6 +2,8 @@
 
 A record is written in the newest version that every reader at the finalized level understands (MetadataVersion of
 Apache Kafka 4.4). Records that are not listed have one version only.
+
+Do not move this file: released versions of `node upgrade` read it by its path inside the new executable.
 """
 
 from __future__ import annotations

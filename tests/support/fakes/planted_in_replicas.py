@@ -299,7 +299,7 @@ def answers_commits_before_they_are_replicated(patch: pytest.MonkeyPatch) -> Non
 
 def elects_any_live_replica(patch: pytest.MonkeyPatch) -> None:
     """An unclean election without a request for one."""
-    patch.setattr(ElectionRules, "may_lose", lambda self, topic: True)
+    patch.setattr(ElectionRules, "allows_unclean_election", lambda self, topic: True)
 
 
 def elects_the_first_replica(patch: pytest.MonkeyPatch) -> None:

@@ -31,7 +31,7 @@ from logctl.engine.broker.metadata.node_addresses import replicates_at_controlle
 from logctl.engine.controller.brokers import fence_broker
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.heartbeats import Sessions
-from logctl.engine.controller.preferred_leaders import MOST_AT_ONCE, fill_leaderless, give_back
+from logctl.engine.controller.preferred_leaders import MOST_AT_ONCE, elect_preferred_leaders, fill_leaderless
 from logctl.engine.controller.punctuality import LATE_MS, Punctuality
 from logctl.engine.controller.versions import ENGINE_FEATURE
 from logctl.wire.errors import WireError
@@ -105,7 +105,7 @@ class ControllerTasks:
         if now_ms >= self._rebalance_ms:
             self._rebalance_ms = now_ms + self._balance_period_ms()
             if self._settings.flag("auto.leader.rebalance.enable"):
-                self._decide(give_back, self._rebalanced)
+                self._decide(elect_preferred_leaders, self._rebalanced)
         if now_ms >= self._unclean_election_ms:
             self._unclean_election_ms = now_ms + self._settings.integer("unclean.leader.election.interval.ms")
             self._decide(fill_leaderless, self._elected)

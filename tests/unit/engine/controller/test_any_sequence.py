@@ -15,7 +15,7 @@ from logctl.engine.controller.elections import elect_leaders
 from logctl.engine.controller.heartbeats import heartbeat
 from logctl.engine.controller.image import NO_LEADER, Image, PartitionRegistration
 from logctl.engine.controller.isr import alter_partition
-from logctl.engine.controller.preferred_leaders import fill_leaderless, give_back
+from logctl.engine.controller.preferred_leaders import elect_preferred_leaders, fill_leaderless
 from logctl.engine.controller.reassignments import alter_reassignments
 from logctl.engine.controller.replay import apply
 from logctl.engine.controller.snapshot import image_records
@@ -105,7 +105,7 @@ def request_for(cluster: Cluster, what: str, whom: Any) -> tuple[Any, Any]:
 
 def happen(cluster: Cluster, what: str, whom: Any) -> None:
     if what == "balance":
-        for decide in (give_back, fill_leaderless):
+        for decide in (elect_preferred_leaders, fill_leaderless):
             cluster.take(decide(cluster.controller).records)
         return
     try:

@@ -12,7 +12,7 @@ from logctl.engine.controller.brokers import fence_broker, register_broker
 from logctl.engine.controller.directories import assign_replicas, assignment
 from logctl.engine.controller.heartbeats import Sessions, heartbeat, leads_what_others_could
 from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER
-from logctl.engine.controller.preferred_leaders import give_back
+from logctl.engine.controller.preferred_leaders import elect_preferred_leaders
 from logctl.engine.controller.punctuality import HANG_MS, Punctuality
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -109,9 +109,9 @@ def test_a_replica_that_is_lost_leads_nothing(cluster: Cluster) -> None:
 def test_leadership_goes_back_where_it_is_preferred(cluster: Cluster) -> None:
     cluster.decide(fence_broker, 1)
     beat(cluster, 1)
-    assert give_back(cluster.controller).response == 0, "it has to catch up first"
+    assert elect_preferred_leaders(cluster.controller).response == 0, "it has to catch up first"
     propose(cluster, [1, 2])
-    decision = give_back(cluster.controller)
+    decision = elect_preferred_leaders(cluster.controller)
     cluster.take(decision.records)
     assert (decision.response, cluster.partition().leader) == (1, 1)
 
