@@ -18,7 +18,7 @@ from logctl.services.mirror.admin.listing import (
     ListedMirror,
     ListedMirrorTopic,
 )
-from logctl.services.mirror.admin.verify_listing import VERIFIED_COPIES
+from logctl.services.mirror.admin.verify.listing import VERIFIED_COPIES
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
@@ -168,7 +168,7 @@ def verify(
     could not be read. Exits with 6 if a selected topic, record or group offset is not copied, or if nothing could be
     compared.
     """
-    from logctl.services.mirror.admin.verify import verify_mirror
+    from logctl.services.mirror.admin.verify.command import verify_mirror
 
     return verify_mirror(session, mirror, source, topics, by_partition=partitions, strict=strict)
 

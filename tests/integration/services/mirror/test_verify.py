@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.playbooks.facts import observed
 from logctl.client.deadline import Deadline, now_ms
-from logctl.services.mirror.admin import verify_fetching
+from logctl.services.mirror.admin.verify.fetching import FetchedLog
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import control_topic, offsets_topic, positions_topic
@@ -94,13 +94,13 @@ def test_retention_that_overtakes_the_comparison_is_counted(pair, monkeypatch):
         side.create("overtaken")
         side.produce("overtaken", records("a1 b2 c3 d4"))
     claim_copy(pair, "overtaken", [OffsetRun(0, 0, 4)])
-    read = verify_fetching.FetchedLog.read
+    read = FetchedLog.read
 
     def read_after_retention(log, start, end):
         pair.source.admin.delete_before("overtaken", 0, 3)
         return read(log, start, end)
 
-    monkeypatch.setattr(verify_fetching.FetchedLog, "read", read_after_retention)
+    monkeypatch.setattr(FetchedLog, "read", read_after_retention)
     [row] = verify(pair.target, "overtaken")
     assert figures(row, "expired") == ("partly-compared", 1, 3)
     verify(pair.target, "overtaken", "--strict", code=1)

@@ -16,7 +16,7 @@ from logctl.services.mirror.admin.account_acls import acl_items
 from logctl.services.mirror.admin.account_report import account_document, account_lines, account_warnings, explanation
 from logctl.services.mirror.admin.catch_up import FailoverRefused
 from logctl.services.mirror.admin.left_behind import chosen_items, refuse_undecided
-from logctl.services.mirror.admin.verify_verdict import whole_verdict
+from logctl.services.mirror.admin.verify.verdict import whole_verdict
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import account_entries, stored_account
 from logctl.services.mirror.model.account_rules import MirrorCoverage, classify

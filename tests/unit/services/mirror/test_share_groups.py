@@ -7,7 +7,7 @@ import pytest
 from logctl.client.admin.offsets import OffsetAndMetadata, StartOffset
 from logctl.client.admin.share_windows import StoredFront
 from logctl.services.mirror.admin.group_handover import share_warnings
-from logctl.services.mirror.admin.verify_groups import missing_before_failover
+from logctl.services.mirror.admin.verify.groups import missing_before_failover
 from logctl.services.mirror.model.group_records import GroupRecord
 from logctl.services.mirror.model.group_rules import (
     GroupTranslation,

@@ -8,9 +8,8 @@ from itertools import groupby
 import pytest
 
 from logctl.client.read_errors import UnreadableBatch
-from logctl.services.mirror.admin import verify_keys
-from logctl.services.mirror.admin.verify_comparison import MappedSpan, compare_partition
-from logctl.services.mirror.admin.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
+from logctl.services.mirror.admin.verify.comparison import MappedSpan, compare_partition
+from logctl.services.mirror.admin.verify.logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
 from logctl.services.mirror.model.progress import OffsetRun
 from logctl.wire.records import NewRecord, build_batch, read_header
 
@@ -183,7 +182,7 @@ def random_log(dice, records):
 
 
 def test_a_correct_copy_is_equal_under_any_retention_and_compaction(monkeypatch):
-    monkeypatch.setattr(verify_keys, "_PENDING_ROWS", 3)
+    monkeypatch.setattr("logctl.services.mirror.admin.verify.keys._PENDING_ROWS", 3)
     for seed in range(300):
         dice = random.Random(seed)
         records = random_records(dice, keys=6)

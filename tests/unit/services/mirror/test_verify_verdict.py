@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from logctl.client.admin.offsets import OffsetAndMetadata
-from logctl.services.mirror.admin.verify_groups import missing_after_failover, missing_before_failover
-from logctl.services.mirror.admin.verify_tails import CopiedBack
-from logctl.services.mirror.admin.verify_verdict import whole_verdict
+from logctl.services.mirror.admin.verify.groups import missing_after_failover, missing_before_failover
+from logctl.services.mirror.admin.verify.tails import CopiedBack
+from logctl.services.mirror.admin.verify.verdict import whole_verdict
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.group_records import GroupRecord
 from logctl.services.mirror.model.group_rules import GroupTranslation

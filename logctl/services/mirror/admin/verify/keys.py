@@ -12,7 +12,7 @@ from hashlib import blake2b
 from typing import Final
 
 from logctl.common.errors import OperationFailed
-from logctl.services.mirror.admin.verify_differences import RecordDifference
+from logctl.services.mirror.admin.verify.differences import RecordDifference
 from logctl.wire.records import Record
 
 _PENDING_ROWS: Final = 20_000

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.services.mirror.admin.verify_comparison import MappedSpan
+from logctl.services.mirror.admin.verify.comparison import MappedSpan
 from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import is_reversal

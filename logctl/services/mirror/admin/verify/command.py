@@ -28,13 +28,13 @@ from logctl.services.mirror.admin.client_effects import client_effects
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, open_source
 from logctl.services.mirror.admin.hidden_topics import may_match
 from logctl.services.mirror.admin.partition_progress import SourceLogs, known_partitions, read_source_logs, with_purges
-from logctl.services.mirror.admin.verify_groups import GroupCheck, MissingOffset
-from logctl.services.mirror.admin.verify_listing import VERIFIED_COPIES, CopyVerdict, VerifiedCopy, not_compared
-from logctl.services.mirror.admin.verify_partitions import PartitionVerifier, VerifiedMirror, empty_row, lower
-from logctl.services.mirror.admin.verify_spans import CopyMaps
-from logctl.services.mirror.admin.verify_tails import CopiedBack, read_copied_back
-from logctl.services.mirror.admin.verify_verdict import outcome_of, summed, uncompared_reasons, whole_verdict, worst
-from logctl.services.mirror.admin.verify_waiting import is_copying, wait_for_mirror
+from logctl.services.mirror.admin.verify.groups import GroupCheck, MissingOffset
+from logctl.services.mirror.admin.verify.listing import VERIFIED_COPIES, CopyVerdict, VerifiedCopy, not_compared
+from logctl.services.mirror.admin.verify.partitions import PartitionVerifier, VerifiedMirror, empty_row, lower
+from logctl.services.mirror.admin.verify.spans import CopyMaps
+from logctl.services.mirror.admin.verify.tails import CopiedBack, read_copied_back
+from logctl.services.mirror.admin.verify.verdict import outcome_of, summed, uncompared_reasons, whole_verdict, worst
+from logctl.services.mirror.admin.verify.waiting import is_copying, wait_for_mirror
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.group_rules import original_topic

@@ -14,15 +14,15 @@ from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import LogBounds
-from logctl.services.mirror.admin.verify_comparison import ComparisonCounts, compare_partition
-from logctl.services.mirror.admin.verify_differences import RecordDifference
-from logctl.services.mirror.admin.verify_fetching import FetchedLog
-from logctl.services.mirror.admin.verify_groups import MissingOffset
-from logctl.services.mirror.admin.verify_listing import CopyVerdict, VerifiedCopy
-from logctl.services.mirror.admin.verify_spans import CopyMaps, MappedCopy
-from logctl.services.mirror.admin.verify_tails import CopiedBack, ForeignRecords, first_record, tail_records
-from logctl.services.mirror.admin.verify_verdict import uncompared_reasons, worst
-from logctl.services.mirror.admin.verify_waiting import is_copying
+from logctl.services.mirror.admin.verify.comparison import ComparisonCounts, compare_partition
+from logctl.services.mirror.admin.verify.differences import RecordDifference
+from logctl.services.mirror.admin.verify.fetching import FetchedLog
+from logctl.services.mirror.admin.verify.groups import MissingOffset
+from logctl.services.mirror.admin.verify.listing import CopyVerdict, VerifiedCopy
+from logctl.services.mirror.admin.verify.spans import CopyMaps, MappedCopy
+from logctl.services.mirror.admin.verify.tails import CopiedBack, ForeignRecords, first_record, tail_records
+from logctl.services.mirror.admin.verify.verdict import uncompared_reasons, worst
+from logctl.services.mirror.admin.verify.waiting import is_copying
 from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.wire import errors
 

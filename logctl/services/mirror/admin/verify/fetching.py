@@ -11,7 +11,7 @@ from logctl.client.read_errors import LogTruncated
 from logctl.client.routing import Cluster
 from logctl.client.span_reader import Portion, PositionMoved, SpanReader, fetch_options
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
-from logctl.services.mirror.admin.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogEvent, LogStart
+from logctl.services.mirror.admin.verify.logs import ComparedBatch, EmptyUntil, LogCursor, LogEvent, LogStart
 
 _FETCH: Final = fetch_options(committed=True)._replace(partition_bytes=2 << 20)
 

@@ -10,7 +10,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.services.mirror.admin.finding import FoundMirror
-from logctl.services.mirror.admin.verify_logs import NO_MORE, ComparedLog
+from logctl.services.mirror.admin.verify.logs import NO_MORE, ComparedLog
 from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.failback import is_reversal, opposite_mirrors
 from logctl.services.mirror.model.offset_map import OffsetTranslator

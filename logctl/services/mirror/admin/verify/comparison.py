@@ -8,7 +8,7 @@ a wrong map can only cause a difference, and cannot hide one.
 
 One record of a pair may be absent for two reasons, which the log itself must show: the offset lies before the log's
 start, or compaction has left gaps there. Such records are counted as not compared. After compaction the newest record
-of every key must also agree (`verify_keys`). Keys are tracked only if a gap was met, by a second pass; gaps lie at the
+of every key must also agree (`keys.py`). Keys are tracked only if a gap was met, by a second pass; gaps lie at the
 start of a log, so the first pass ends early.
 """
 
@@ -19,9 +19,9 @@ from contextlib import closing
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from logctl.services.mirror.admin.verify_differences import DifferenceKind, RecordDifference, explain
-from logctl.services.mirror.admin.verify_keys import KeyLedger
-from logctl.services.mirror.admin.verify_logs import ComparedLog, LogCursor
+from logctl.services.mirror.admin.verify.differences import DifferenceKind, RecordDifference, explain
+from logctl.services.mirror.admin.verify.keys import KeyLedger
+from logctl.services.mirror.admin.verify.logs import ComparedLog, LogCursor
 from logctl.services.mirror.model.progress import OffsetRun
 
 

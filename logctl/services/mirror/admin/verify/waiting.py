@@ -13,8 +13,8 @@ from logctl.common.errors import Cancelled
 from logctl.services.mirror.admin.backlog import first_with_records
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import LogBounds, running_statuses
-from logctl.services.mirror.admin.verify_groups import GroupCheck, MissingOffset
-from logctl.services.mirror.admin.verify_spans import CopyMaps
+from logctl.services.mirror.admin.verify.groups import GroupCheck, MissingOffset
+from logctl.services.mirror.admin.verify.spans import CopyMaps
 from logctl.services.mirror.model.control import ControlReader, MirrorControl
 
 

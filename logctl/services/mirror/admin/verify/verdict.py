@@ -7,7 +7,7 @@ from typing import Final, get_args
 
 from logctl.admin.listings.listing import ReadOutcome
 from logctl.admin.wording import counted
-from logctl.services.mirror.admin.verify_listing import CopyVerdict, VerifiedCopy
+from logctl.services.mirror.admin.verify.listing import CopyVerdict, VerifiedCopy
 from logctl.services.mirror.model.account import AccountKind, SourceAccount
 
 _WORST_FIRST: Final = get_args(CopyVerdict)

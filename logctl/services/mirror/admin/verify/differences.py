@@ -6,7 +6,7 @@ from hashlib import blake2b
 from itertools import islice
 from typing import Final, Literal, NamedTuple
 
-from logctl.services.mirror.admin.verify_logs import ComparedLog
+from logctl.services.mirror.admin.verify.logs import ComparedLog
 from logctl.wire.records import Record
 
 DifferenceKind = Literal[
