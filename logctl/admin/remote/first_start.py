@@ -15,6 +15,7 @@ from logctl.admin.remote.events import RemoteDone, RemoteFailed
 from logctl.admin.remote.fatal_line import with_fatal_line
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -24,18 +25,6 @@ _LISTEN_TIMEOUT_S: Final = 300.0
 _QUORUM_CHECK_S: Final = 3.0
 _UNCHECKED_WATCH_S: Final = 10.0
 
-_PROBE: Final = """
-import json, socket, subprocess, sys
-def accepts(host, port):
-    try:
-        socket.create_connection((host, port), 2).close()
-    except (OSError, UnicodeError):  # UnicodeError: a malformed host name
-        return False
-    return True
-listening = [name for name, host, port in json.loads(sys.argv[2]) if accepts(host, port)]
-shown = subprocess.run(["systemctl", "show", sys.argv[1], "--property=MainPID"], stdout=subprocess.PIPE).stdout.decode()
-print(json.dumps([dict(line.partition("=")[::2] for line in shown.split()).get("MainPID", "0"), listening]))
-"""
 
 Listeners = Sequence[Sequence[Any]]
 """Name, host and port of each."""
@@ -47,7 +36,9 @@ class ServiceEnded(OperationFailed):
 
 def _probe(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> tuple[str, list[str]]:
     """The id of the service's process, '0' without a process; and the listeners that accept connections."""
-    for event in nodes.run([host.name], ["python3", "-c", _PROBE, host.service, json.dumps(listeners)]):
+    for event in nodes.run(
+        [host.name], ["python3", "-c", script_text("listeners"), host.service, json.dumps(listeners)]
+    ):
         if isinstance(event, RemoteFailed):
             raise event.error
         if isinstance(event, RemoteDone) and not event.code:

@@ -13,6 +13,7 @@ from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.nodes.join import wait_until_in
 from logctl.admin.remote.events import RemoteDone
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed
@@ -20,7 +21,6 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed
 _JOIN_TIMEOUT_S: Final = 300.0
 _ROUND_S: Final = 5.0
 _CONNECT_TIMEOUT_S: Final = 2.0
-_CONNECT: Final = "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)"
 
 
 def is_listening(host: str, port: int) -> bool:
@@ -54,7 +54,9 @@ def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str
     name, host, port = awaited["broker"]
     backoff = Backoff()
     while not is_listening(host, port):
-        if _succeeds(nodes, name, ["python3", "-c", _CONNECT, host, str(port)]) and not is_listening(host, port):
+        if _succeeds(nodes, name, ["python3", "-c", script_text("connect"), host, str(port)]) and not is_listening(
+            host, port
+        ):
             return False
         _check_running(nodes, awaited["machines"])
         if deadline.expired:

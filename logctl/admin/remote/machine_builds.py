@@ -17,76 +17,12 @@ from logctl.admin.remote.executable import DESCRIBING_FILES, ExecutableBuild, bu
 from logctl.admin.remote.machines import answer_of, last_event, run_script
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES
 
 _COPY_S: Final = 300.0
 
-_SHARED: Final = r"""
-import glob, hashlib, json, os, re, shutil, subprocess, sys, sysconfig, time, zipfile
-def read(path):
-    try:
-        with open(path, "rb") as file:
-            return os.fsdecode(file.read())
-    except OSError:
-        return ""
-def build_id(path):
-    try:
-        with zipfile.ZipFile(path) as archive:
-            return json.loads(archive.read("environment.json"))["build_id"]
-    except (OSError, KeyError, ValueError, zipfile.BadZipFile):
-        return None
-def mapped_ids(pid):
-    return set(re.findall(r"/logctl_([0-9a-f]+)/site-packages/", read(f"/proc/{pid}/maps")))
-"""
-
-_INSPECT: Final = (
-    _SHARED
-    + r"""
-service, executable, previous, history, pattern = sys.argv[1:]
-def described(path):
-    try:
-        with zipfile.ZipFile(path) as archive:
-            names = filter(re.compile(pattern).search, archive.namelist())
-            return {name: archive.read(name)[:8192].decode(errors="replace") for name in names}
-    except zipfile.BadZipFile:
-        return {}
-kept = [path for path in glob.glob(glob.escape(previous) + "/" + "[0-9a-f]" * 16) if zipfile.is_zipfile(path)]
-paths = {os.path.basename(path): path for path in sorted(kept, key=os.path.getctime)}
-answer = {"suffix": sysconfig.get_config_var("EXT_SUFFIX"), "installed": None, "running": None, "words": None}
-answer["history"] = read(history).split() or list(paths)
-if os.path.exists(executable):
-    digest = hashlib.sha256()
-    with open(executable, "rb") as file:
-        while block := file.read(1 << 20):
-            digest.update(block)
-    answer["installed"] = digest.hexdigest()[:16]
-    paths = {answer["installed"]: executable, **paths}
-    shown = subprocess.run(["systemctl", "show", service, "--property=MainPID"], stdout=subprocess.PIPE).stdout
-    pid = "".join(re.findall(r"(?m)^MainPID=(\d+)", shown.decode()))
-    if pid and (stat := read(f"/proc/{pid}/stat")):
-        answer["words"] = read(f"/proc/{pid}/cmdline").split("\0")
-        started_s = (int(stat.rpartition(")")[2].split()[19]) + 1) / os.sysconf("SC_CLK_TCK")
-        if ids := mapped_ids(pid):
-            answer["running"] = next((name for name, path in paths.items() if build_id(path) in ids), None)
-        elif time.clock_gettime(time.CLOCK_BOOTTIME) - started_s <= time.time() - os.path.getctime(executable):
-            answer["running"] = answer["installed"]
-answer["files"] = {name: described(path) for name, path in paths.items()}
-print(json.dumps(answer))
-"""
-)
-
-_REMOVE_UNPACKED: Final = (
-    _SHARED
-    + r"""
-executable, cache = sys.argv[1:]
-needed = {build_id(executable)}.union(*map(mapped_ids, filter(str.isdigit, os.listdir("/proc"))))
-for name in os.listdir(cache) if os.path.isdir(cache) else ():
-    match, path = re.fullmatch(r"\.?logctl_([0-9a-f]+)(\.tmp|_lock)?", name), os.path.join(cache, name)
-    if match and match[1] not in needed:
-        shutil.rmtree(path) if os.path.isdir(path) and not os.path.islink(path) else os.remove(path)
-"""
-)
 
 _WRITE_HISTORY: Final = """
 set -e
@@ -140,7 +76,7 @@ def site_builds(nodes: RemoteNodes, hosts: Sequence[RemoteHost], timeout_s: floa
     answers: dict[str, dict[str, Any]] = {}
     failures: dict[str, LogctlError] = {}
     for (sudo, arguments), names in groups.items():
-        command = ["python3", "-c", _INSPECT, *arguments]
+        command = ["python3", "-c", script_text("builds"), "inspect", *arguments]
         for event in nodes.run(names, command, sudo=sudo, timeout_s=timeout_s, label="read the node's builds"):
             try:
                 if isinstance(event, RemoteFailed):
@@ -178,7 +114,7 @@ def write_history(nodes: RemoteNodes, host: RemoteHost, history: BuildHistory) -
 def remove_unpacked(nodes: RemoteNodes, host: RemoteHost) -> None:
     """Removes the unpacked copies of other executables than the installed, unless a process uses them."""
     places = places_of(host)
-    words = [_REMOVE_UNPACKED, places.executable, places.cache]
+    words = [script_text("builds"), "remove-unpacked", places.executable, places.cache]
     run_script(nodes, host, 'exec python3 -c "$@"', words, f"cannot remove the unpacked old builds in {places.cache}")
 
 

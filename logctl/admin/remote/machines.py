@@ -18,6 +18,7 @@ from logctl.admin.remote.joining import wait_until_joined
 from logctl.admin.remote.node_files import FILES, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.removal import refuse_needed_node
+from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
@@ -26,32 +27,6 @@ from logctl.local.secured_folder import ADMIN
 
 _SETUP_TIMEOUT_S: Final = 300.0
 
-_LOOK: Final = """
-import hashlib, json, subprocess, sys, sysconfig
-def digest(path):
-    try:
-        with open(path, "rb") as file:
-            return hashlib.sha256(file.read()).hexdigest()[:16]
-    except FileNotFoundError:
-        return None
-found = dict(zip(("executable", "settings", "unit"), map(digest, sys.argv[2:])))
-state = subprocess.run(["systemctl", "is-active", sys.argv[1]], stdout=subprocess.PIPE).stdout.decode().strip()
-found.update(service="active" if state == "active" else "inactive")
-found.update(python=sys.executable, suffix=sysconfig.get_config_var("EXT_SUFFIX"))
-print(json.dumps(found))
-"""
-
-_READ: Final = """
-import json, sys
-texts = {}
-for path in sys.argv[1:]:
-    try:
-        with open(path, encoding="utf-8", errors="surrogateescape", newline="") as file:
-            texts[path] = file.read()
-    except FileNotFoundError:
-        pass
-print(json.dumps(texts))
-"""
 
 KEEP_FILES: Final = """
 set -e
@@ -230,7 +205,7 @@ def observe_machines(session: Session, names: tuple[str, ...]) -> ObservedStates
     def observe(nodes: RemoteNodes, name: str) -> State:
         host = nodes.hosts[name]
         places = places_of(host)
-        words = [_LOOK, host.service, places.executable, places.settings, places.unit]
+        words = [script_text("machine_state"), host.service, places.executable, places.settings, places.unit]
         return query_machine(nodes, host, words, session.deadline)
 
     return observe_each(session, names, observe)
@@ -238,7 +213,7 @@ def observe_machines(session: Session, names: tuple[str, ...]) -> ObservedStates
 
 def node_texts(nodes: RemoteNodes, host: RemoteHost, deadline: Deadline) -> dict[str, str]:
     places = places_of(host)
-    texts = query_machine(nodes, host, [_READ, places.settings, places.unit], deadline)
+    texts = query_machine(nodes, host, [script_text("read_texts"), places.settings, places.unit], deadline)
     deadline.renew()
     return texts
 

@@ -45,6 +45,7 @@ from logctl.admin.remote.machines import (
 from logctl.admin.remote.node_checks import lost_and_found
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named
 from logctl.admin.remote.survey import survey_of
 from logctl.admin.remote.unserved import unserved_uses
@@ -64,11 +65,6 @@ ls "$1"/libs/kafka-clients-*.jar >/dev/null 2>&1 || { echo "$1 has no libs/kafka
     { echo "there is no java on PATH; install a JDK 17 or newer" >&2; exit 1; }
 """
 
-_KAFKA_VERSION: Final = """
-import json, pathlib, sys
-jars = sorted(pathlib.Path(sys.argv[1], "libs").glob("kafka-clients-*.jar"))
-print(json.dumps({"version": jars[0].stem.removeprefix("kafka-clients-") if jars else ""}))
-"""
 
 _TAKE_KEPT: Final = """
 set -e
@@ -167,7 +163,9 @@ def _tier_warnings(cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, flags
     version = VERSION if flags.engine == "apache" else None
     tiering = cluster_tiering(cluster, [settings], Deadline(_QUERY_S))
     if flags.kafka_home is not None and tiering.metadata_level:
-        version = query_machine(nodes, host, [_KAFKA_VERSION, flags.kafka_home], Deadline(_QUERY_S))["version"]
+        version = query_machine(nodes, host, [script_text("kafka_version"), flags.kafka_home], Deadline(_QUERY_S))[
+            "version"
+        ]
     return tiering.warnings(settings, version, is_local=False)
 
 

@@ -30,6 +30,7 @@ from logctl.admin.remote.machines import machines_of, observe_each, query_machin
 from logctl.admin.remote.node_files import EngineFlags, places_of
 from logctl.admin.remote.node_settings import host_names, is_secured, tls_listeners
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import RestartServices, host_named, inventory_nodes, service_run
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
@@ -39,30 +40,6 @@ from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 _KIND: Final = "certificate"
 _QUERY_S: Final = 60.0
 _MOST_DAYS: Final = 3650
-
-_PROBE: Final = r"""
-import hashlib, json, re, socket, ssl, sys
-def fingerprint(der):
-    return hashlib.sha256(der).hexdigest()[:16]
-found = {"file": "", "presented": {}}
-try:
-    with open(sys.argv[1], errors="replace") as file:
-        pem = re.search(r"(?s)-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", file.read())
-    found["file"] = fingerprint(ssl.PEM_cert_to_DER_cert(pem[0])) if pem else ""
-except (FileNotFoundError, ValueError):
-    pass
-context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # the certificate is compared, and nothing is sent
-if found["file"]:
-    context.load_cert_chain(sys.argv[1])
-for name, host, port in json.loads(sys.argv[2]):
-    try:
-        with socket.create_connection((host, port), 5) as plain, context.wrap_socket(plain) as connection:
-            found["presented"][name] = fingerprint(connection.getpeercert(True))
-    except (OSError, UnicodeError):  # UnicodeError: a malformed host name
-        found["presented"][name] = None
-print(json.dumps(found))
-"""
 
 
 class VerifyArguments(TypedDict):
@@ -210,7 +187,9 @@ def _verify_step(node: _RenewedNode) -> Step:
 def _probe(nodes: RemoteNodes, host: RemoteHost, machine: MachineSurvey | None) -> dict[str, Any]:
     """The fingerprint of the keystore's certificate, and with a `machine` of the certificate at each listener."""
     listeners = [] if machine is None else tls_listeners(machine.settings)
-    return query_machine(nodes, host, [_PROBE, places_of(host).keystore, json.dumps(listeners)], Deadline(_QUERY_S))
+    return query_machine(
+        nodes, host, [script_text("certificates"), places_of(host).keystore, json.dumps(listeners)], Deadline(_QUERY_S)
+    )
 
 
 def _outdated(probed: Mapping[str, Any]) -> list[str]:

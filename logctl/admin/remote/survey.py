@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.contexts.inventory import UNITS, RemoteHost
 from logctl.admin.remote.events import RemoteDone, RemoteFailed
@@ -11,51 +11,8 @@ from logctl.admin.remote.file_edits import settings_in
 from logctl.admin.remote.machines import answer_of
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.common.errors import LogctlError, OperationFailed
-
-_SURVEY: Final = r"""
-import glob, json, os, pwd, re, sys
-home, settings, removed, unit, keystore, truststore, *directories = sys.argv[1:]
-def read(path):
-    try:
-        with open(path, encoding="utf-8", errors="surrogateescape", newline="") as file:
-            return file.read()
-    except (FileNotFoundError, NotADirectoryError):
-        return None
-def values(name, text):
-    return [value.strip() for value in re.findall(r"(?m)^\s*(?:%s)\s*[=:](.*)" % name, text or "")]
-def owner(path):
-    uid = os.stat(path).st_uid
-    try:
-        return pwd.getpwuid(uid).pw_name
-    except KeyError:
-        return str(uid)
-found = {"settings_text": read(settings), "unit_text": read(unit), "truststore": read(truststore)}
-found.update(has_keystore=os.path.exists(keystore), has_records=False, has_dynamic_voters=False)
-found.update(units=[os.path.basename(path) for path in glob.glob(glob.escape(home) + "/*.service")])
-found.update(is_decommissioned=found["settings_text"] is None and os.path.exists(removed))
-found.update(cluster_id=None, directory_id=None, directories={}, owners={}, open_modes={}, with_lost_and_found=[])
-own = [path.strip() for text in values(r"log\.dirs?|metadata\.log\.dir", found["settings_text"])
-       for path in text.split(",")]
-for directory in own + directories:
-    meta, log = read(directory + "/meta.properties"), directory + "/__cluster_metadata-0/"
-    state = "not formatted" if os.path.isdir(directory) else "missing"
-    found["directories"][directory] = state if meta is None else "formatted"
-    if os.path.isdir(directory + "/lost+found"):
-        found["with_lost_and_found"].append(directory)
-    if meta is not None:
-        found["owners"][directory] = owner(directory + "/meta.properties")
-        if os.stat(directory).st_mode & 0o001:
-            found["open_modes"][directory] = "%04o" % (os.stat(directory).st_mode & 0o777)
-    if meta is not None and (found["cluster_id"] is None or os.path.isdir(log)):
-        found["cluster_id"] = "".join(values(r"cluster\.id", meta)[:1])
-        found["directory_id"] = "".join(values(r"directory\.id", meta)[:1])
-    for name in os.listdir(log) if os.path.isdir(log) else ():
-        is_snapshot = name.endswith(".checkpoint") and not name.startswith("0" * 20)
-        found["has_records"] |= is_snapshot or (name.endswith(".log") and os.path.getsize(log + name) > 0)
-    found["has_dynamic_voters"] |= bool(re.search(r'"data_version"\s*:\s*1', read(log + "quorum-state") or ""))
-print(json.dumps(found))
-"""
 
 
 class MachineSurvey(NamedTuple):
@@ -110,7 +67,9 @@ def survey(nodes: RemoteNodes, hosts: Sequence[RemoteHost], more_directories: Se
     machines: dict[str, MachineSurvey] = {}
     failures: dict[str, LogctlError] = {}
     for (sudo, paths), names in groups.items():
-        for event in nodes.run(names, ["python3", "-c", _SURVEY, *paths], sudo=sudo, label="read the node's files"):
+        for event in nodes.run(
+            names, ["python3", "-c", script_text("survey"), *paths], sudo=sudo, label="read the node's files"
+        ):
             try:
                 if isinstance(event, RemoteFailed):
                     raise event.error

@@ -22,6 +22,7 @@ from logctl.admin.remote.machines import last_event, machines_of, query_machine,
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.node_settings import roles_in
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.admin.remote.scripts import script_text
 from logctl.admin.remote.services import host_named, service_run
 from logctl.admin.remote.survey import (
     MachineSurvey,
@@ -37,14 +38,6 @@ _RUNNING: Final = {"running": True}
 _ROUND_S: Final = 2.0
 _REMOTE_S: Final = 60.0
 
-_STATE: Final = """
-import json, subprocess, sys
-def ask(verb):
-    return subprocess.run(["systemctl", verb, sys.argv[1]], capture_output=True).stdout.decode().strip()
-running = ask("is-active") in ("active", "activating", "deactivating", "reloading")
-print(json.dumps({"running": running, "enabled": ask("is-enabled").startswith("enabled")}))
-"""
-
 _DISABLE: Final = """
 systemctl stop "$1"
 systemctl disable "$1"
@@ -52,40 +45,6 @@ systemctl reset-failed "$1"
 exit 0
 """
 """Each command fails for a unit that is no longer linked, so the unit's state decides."""
-
-_SET_ASIDE: Final = r"""
-import itertools, json, os, re, sys
-node_id, cluster_id, settings, kept_settings, *directories = sys.argv[1:]
-def free(path, is_taken):
-    names = (path + (".%d" % number if number > 1 else "") for number in itertools.count(1))
-    return next(name for name in names if not is_taken(name))
-for directory in directories:
-    with open(directory + "/meta.properties") as file:
-        ids = dict(re.findall(r"(?m)^\s*(node|broker|cluster)\.id\s*=\s*(\S+)", file.read()))
-    if (ids.get("node", ids.get("broker")), ids.get("cluster", cluster_id)) != (node_id, cluster_id):
-        sys.exit("%s does not belong to node %s of cluster %s" % (directory, node_id, cluster_id))
-kept = []
-for directory in map(os.path.normpath, directories):
-    parent, name = os.path.split(directory)
-    target = free(os.path.join(parent, "removed-" + name), os.path.lexists)
-    try:
-        if os.path.islink(directory):
-            raise OSError
-        os.rename(directory, target)
-    except OSError:  # a mount point keeps its data on its own disk; meta.properties moves last, for a resumed run
-        ignored = directory + "/lost+found"  # the only folder that a new node accepts in its log directory
-        os.makedirs(ignored, 0o700, exist_ok=True)
-        target = free(ignored + "/removed", lambda path: os.path.exists(path + "/meta.properties"))
-        os.makedirs(target, 0o700, exist_ok=True)
-        for name in sorted(os.listdir(directory), key="meta.properties".__eq__):
-            if name != "lost+found":
-                os.rename(os.path.join(directory, name), os.path.join(target, name))
-    kept.append(target)
-if os.path.exists(settings):
-    os.replace(settings, kept_settings)
-os.sync()
-print(json.dumps({"kept": kept}))
-"""
 
 
 class UnitArguments(TypedDict):
@@ -117,7 +76,7 @@ def uncounted(deadline: Deadline) -> Iterator[None]:
 
 
 def _service_state(nodes: RemoteNodes, host: RemoteHost) -> dict[str, bool]:
-    return query_machine(nodes, host, [_STATE, host.service], Deadline(_REMOTE_S))
+    return query_machine(nodes, host, [script_text("unit_state"), host.service], Deadline(_REMOTE_S))
 
 
 def observe_units(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -292,7 +251,7 @@ def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Out
         _refuse_unit_in_use(host, _service_state(nodes, host))
         places, directories = places_of(host), formatted_directories(host, survey_of(nodes, host))
         words = [str(node_id), str(session.cluster.cluster_id), places.settings, places.removed_settings, *directories]
-        kept = query_machine(nodes, host, [_SET_ASIDE, *words], Deadline(_REMOTE_S))["kept"]
+        kept = query_machine(nodes, host, [script_text("set_aside"), *words], Deadline(_REMOTE_S))["kept"]
     outcomes = ExplainedOutcomes([unit_of(name)])
     data = f"its data is kept in {', '.join(kept)}" if kept else "no log directory with data was found"
     outcomes.sentences[unit_of(name)] = f"stopped and disabled node {node_id} on {name}; {data}"

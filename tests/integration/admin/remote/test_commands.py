@@ -15,7 +15,7 @@ from support.clusters.ssh_server import SshServer
 from support.command_runner import CommandResult, run_command
 
 from logctl.admin.contexts.contexts import path
-from logctl.admin.remote import renewal
+from logctl.admin.remote.scripts import script_text
 
 
 @pytest.fixture(autouse=True)
@@ -128,7 +128,9 @@ def test_a_malformed_host_name_is_unreachable(server: SshServer, home: Path) -> 
 
 def test_a_listener_with_a_malformed_host_name_presents_no_certificate(tmp_path: Path) -> None:
     listeners = json.dumps([["SSL", "a..invalid", 9093]])
-    probed = subprocess.check_output([sys.executable, "-c", renewal._PROBE, tmp_path / "node.pem", listeners])
+    probed = subprocess.check_output(
+        [sys.executable, "-c", script_text("certificates"), tmp_path / "node.pem", listeners]
+    )
     assert json.loads(probed)["presented"] == {"SSL": None}
 
 
