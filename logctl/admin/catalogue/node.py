@@ -392,7 +392,7 @@ def secure(
 
 
 @change(
-    actions="machine.install vote.add node-settings.edit",
+    actions="machine.install vote.add node-settings.edit program.replace",
     risk=Risk.DISRUPTIVE,
     example={"nodes": ["kafka-1"], "executable": "dist/logctl"},
 )
@@ -405,8 +405,9 @@ def install(
     executable: Annotated[
         str | None,
         Argument(
-            "The single-file logctl executable for new machines. Default: the running executable. "
-            "An installed machine keeps its executable; `logctl node upgrade` changes it.",
+            "The single-file logctl executable. Default for new machines: the running executable. "
+            "An installed node is upgraded and restarted as by `logctl node upgrade`, unless FILE is an older build "
+            "or a build that the node has left.",
             "FILE",
         ),
     ] = None,
@@ -443,7 +444,8 @@ def install(
 
     The machines must have Python and be in the `nodes` list of the context. A new node
     joins the cluster if that runs. An installed node gets the rack, roles, listeners and settings of that list, keeps
-    its other settings, its executable and its engine, and is not restarted. Undoing an installation keeps the data.
+    its other settings and its engine, and is restarted only if --executable upgrades it. Undoing an installation keeps
+    the data.
     """
     from logctl.admin.remote.install_request import InstallRequest
 

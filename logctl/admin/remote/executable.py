@@ -42,6 +42,16 @@ class ExecutableBuild(NamedTuple):
         version = self.version and (self.version if self.version.commit else self.version.version)
         return f"logctl {version} [{self.digest}]" if version else f"logctl [{self.digest}]"
 
+    def is_older_than(self, other: ExecutableBuild) -> bool:
+        """Return whether this build has the lower release number; False if either number is unknown."""
+        if self.version is None or other.version is None:
+            return False
+        return _release_number(self.version) < _release_number(other.version)
+
+
+def _release_number(build: Build) -> list[int]:
+    return [int(part) for part in re.findall(r"\d+", build.version)[:3]]
+
 
 def build_from(digest: str, files: Mapping[str, str]) -> ExecutableBuild:
     """`files`: the texts of the archive's `DESCRIBING_FILES`. They are parsed, and never run."""

@@ -1,4 +1,4 @@
-"""Which executable `node install` copies to which machine. An installed node keeps its executable."""
+"""Which executable `node install` copies to which machine, and which installed nodes it upgrades."""
 
 from __future__ import annotations
 
@@ -6,16 +6,18 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.remote.executable import LogctlExecutable, executable_at
-from logctl.admin.remote.machine_builds import SiteBuilds, site_builds
+from logctl.admin.remote.executable import ExecutableBuild, LogctlExecutable, executable_at
+from logctl.admin.remote.machine_builds import MachineBuilds, SiteBuilds, site_builds
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.survey import MachineSurvey
 
 
 class ExecutableChoice(NamedTuple):
-    """`copied`: by the name of each machine that gets an executable."""
+    """`copied`: by the name of each machine that gets an executable with its installation. `upgraded`: the machines
+    whose node gets the given executable by a rolling upgrade."""
 
     copied: Mapping[str, LogctlExecutable]
+    upgraded: tuple[str, ...]
     warnings: tuple[str, ...]
 
 
@@ -25,7 +27,9 @@ def choose_executable(
     machines: Mapping[str, MachineSurvey],
     given: LogctlExecutable | None,
 ) -> ExecutableChoice:
-    """`machines`: the chosen machines, and the others of the cluster as far as they were read. Raises the failure of a
+    """Decide which of the chosen machines get the executable, and how.
+
+    `machines`: the chosen machines, and the others of the cluster as far as they were read. Raises the failure of a
     chosen machine, and UsageError if a machine needs an executable and none is at hand."""
     site = site_builds(
         nodes, [nodes.hosts[name] for name, machine in machines.items() if machine.unit_text is not None]
@@ -36,20 +40,45 @@ def choose_executable(
     new = [host.name for host in chosen if host.name not in site.machines]
     executable = given or (executable_at(None) if new else None)
     if executable is None:
-        return ExecutableChoice({}, ())
-    kept = [host.name for host in chosen if host.name in site.machines] if given else []
-    return ExecutableChoice(dict.fromkeys(new, executable), tuple(_warnings(site, executable, new, kept)))
-
-
-def _warnings(site: SiteBuilds, executable: LogctlExecutable, new: Sequence[str], kept: Sequence[str]) -> Iterator[str]:
-    others = {build: names for build, names in site.by_build().items() if build.digest != executable.digest}
-    for build, names in others.items():
-        if keeping := [name for name in names if name in kept]:
-            yield (
-                f"{executable.path} ({executable.build}) is not copied to {', '.join(keeping)}: an installed node "
-                f"keeps its executable, {build}; change it with `logctl node upgrade`"
+        return ExecutableChoice({}, (), ())
+    upgraded, warnings = [], []
+    for name in [host.name for host in chosen if given and host.name in site.machines]:
+        builds = site.machines[name]
+        if builds.installed.digest == executable.digest:
+            continue
+        if reason := reason_to_keep(builds, executable.build):
+            warnings.append(
+                f"{executable.path} ({executable.build}) is not copied to {name}, because {reason}: the node keeps "
+                f"{builds.installed}; change it with `logctl node upgrade`"
             )
-    if new and others:
+        elif machines[name].is_new and builds.words is None:  # there is no node to restart
+            new.append(name)
+        else:
+            upgraded.append(name)
+    if new:
+        warnings += _mixed_builds(site, executable, new, upgraded)
+    return ExecutableChoice(dict.fromkeys(new, executable), tuple(upgraded), tuple(warnings))
+
+
+def reason_to_keep(machine: MachineBuilds, build: ExecutableBuild) -> str | None:
+    """Return why `node install` must not replace the installed build with another build, or None for an upgrade.
+
+    A provisioning script that still names its old file must not take back a later upgrade or rollback.
+    """
+    if build.is_older_than(machine.installed):
+        return "that build is older"
+    if build.digest in machine.history.digests or build.digest in machine.builds:
+        return "the node has left that build"
+    return None
+
+
+def _mixed_builds(
+    site: SiteBuilds, executable: LogctlExecutable, new: Sequence[str], upgraded: Sequence[str]
+) -> Iterator[str]:
+    """Yield a warning if the new machines get another build than some installed machines keep."""
+    unchanged = {name: machine for name, machine in site.machines.items() if name not in (*new, *upgraded)}
+    by_build = site._replace(machines=unchanged).by_build()
+    if others := {build: names for build, names in by_build.items() if build.digest != executable.digest}:
         builds = "; ".join(f"{build} on {', '.join(names)}" for build, names in others.items())
         yield (
             f"{', '.join(new)} would get {executable.build}, but the cluster has another build ({builds}); "

@@ -17,6 +17,7 @@ undo`. Undoing a first installation stops the service and removes the files (`re
 never removed.
 
 `install_request.py` reads the machines and the quorum, and decides the settings; this module makes the plan of them.
+`install_upgrade.py` appends the steps that give installed nodes a new executable.
 """
 
 from __future__ import annotations

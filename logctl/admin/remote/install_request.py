@@ -90,9 +90,15 @@ class InstallRequest(NamedTuple):
             choice = choose_executable(machines, chosen, site.machines, executable)
         session.deadline.renew()
         summary, warnings = tuple(site.summary()), (*choice.warnings, *site.warnings(nodes))
-        operation = InstallNodes(nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings)
+        operation: Operation = InstallNodes(
+            nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings
+        )
         if any(node.vote_listener for node in nodes):
-            return SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))
+            operation = SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))
+        if executable and choice.upgraded:
+            from logctl.admin.remote.install_upgrade import with_upgrade
+
+            return with_upgrade(session, operation, choice.upgraded, executable)
         return operation
 
     def _given(self) -> dict[str, str]:
@@ -136,10 +142,6 @@ def _refuse_incomplete(chosen: Sequence[RemoteHost], members: Sequence[RemoteHos
         )
 
 
-def _is_new(machine: MachineSurvey) -> bool:
-    return machine.settings_text is None or machine.cluster_id is None
-
-
 class _Site:
     """Reads the machines and the quorum, and decides the settings of each chosen node. Raises LogctlError.
 
@@ -160,7 +162,7 @@ class _Site:
         for host in chosen:
             for mistake in setting_mistakes(host, self._found.machines[host.name], host.settings):
                 raise mistake
-        self._new = [host.name for host in chosen if _is_new(self._found.machines[host.name])]
+        self._new = [host.name for host in chosen if self._found.machines[host.name].is_new]
         own_ca = None if request.ca is None else os.path.abspath(os.path.expanduser(request.ca))
         self.security = SiteSecurity(str(session.expected_cluster_id), own_ca)
         self._is_secured = self._decide_security()
@@ -179,7 +181,7 @@ class _Site:
             found = survey(nodes, self._chosen, directories)
             for failure in found.failures.values():
                 raise failure
-            if any(map(_is_new, found.machines.values())):
+            if any(machine.is_new for machine in found.machines.values()):
                 others = survey(nodes, [host for host in self._members if host.name not in found.machines], directories)
                 found = SiteSurvey({**others.machines, **found.machines}, others.failures)
         self._session.deadline.renew()

@@ -38,6 +38,11 @@ class MachineSurvey(NamedTuple):
     open_modes: Mapping[str, str] = {}
     with_lost_and_found: Sequence[str] = ()
 
+    @property
+    def is_new(self) -> bool:
+        """Whether the machine lacks the settings or the formatted log directory of a node."""
+        return self.settings_text is None or self.cluster_id is None
+
     def unformatted(self, paths: Sequence[str]) -> tuple[str, ...]:
         return tuple(path for path in paths if self.directories.get(path, "formatted") != "formatted")
 

@@ -134,7 +134,7 @@ def files_of(machine: Machine) -> dict[str, bytes]:
     return {file.name: file.read_bytes() for file in machine.home.iterdir() if file.is_file()}
 
 
-def test_an_installed_node_keeps_its_executable_and_settings(
+def test_an_installed_node_keeps_its_settings_and_takes_only_a_new_build(
     server: SshServer, machine: Machine, tmp_path: Path
 ) -> None:
     assert run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60").code == 0
@@ -148,7 +148,17 @@ def test_an_installed_node_keeps_its_executable_and_settings(
     newer = executable(tmp_path / "newer", "new.py")
     install = "node", "install", "kafka-1", "--timeout", "60"
 
-    done = run_command(*install, "--executable", str(newer))
+    pid = tmp_path / "systemd" / "pid"
+    first_pid, upgrade = pid.read_text(), (*install, "--executable", str(newer))
+    assert (run_command(*upgrade).code, files_of(machine)) == (5, before)
+    done = run_command(*upgrade, "--unset", "log.retention.hours", "-y")
+    assert (done.code, files_of(machine)["logctl"]) == (0, newer.read_bytes()), done.err
+    assert pid.read_text() != first_pid
+    assert b"log.retention.hours" not in settings.read_bytes()
+    undone = run_command("audit", "undo", "last", "-y", "--timeout", "60")
+    assert (undone.code, files_of(machine)) == (0, before), undone.err
+
+    done = run_command(*upgrade)  # the node has left that build
     assert (done.code, digest_of(newer.read_bytes()) in done.err, "node upgrade" in done.err) == (0, True, True)
     assert files_of(machine) == before
 

@@ -17,7 +17,6 @@ WITHOUT_CONSEQUENCES = {
     "reassign throttle clear": THROTTLE,
     "compact restore": "it puts back the cleaner's settings that an interrupted trigger left",
     "node start": "it interrupts no client, and no broker may be running to be asked",
-    "node install": "it adds a node; what formatting a disk loses is read from the machine while it is planned",
     "connector resume": "the connector continues from its offsets",
     "connector log-level": "it changes only what workers log",
     "schema register": "it adds a version, and the planner refuses an incompatible one",
