@@ -8,14 +8,17 @@ transactional batches are dropped, until the mark of the abort; a later transact
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING
 
 from logctl.client.message_sets import iter_converted
 from logctl.wire.records import CONTROL_ABORT, BatchHeader, control_type
 
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
+
 
 def batches_read(
-    answer: Any, header_of: Callable[[memoryview], BatchHeader]
+    answer: PartitionData, header_of: Callable[[memoryview], BatchHeader]
 ) -> Iterator[tuple[memoryview, BatchHeader, bool]]:
     """Each batch of a partition's answer, its header, and whether its records are for the reader. Raises what
     `header_of` raises, and WireError for bytes that are no batches."""

@@ -7,7 +7,7 @@ partition that cannot be read on is given up with a reason, and the others are r
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.client.consumer import ConsumeOptions, Consumer
 from logctl.client.fetch_session import FetchCursor
@@ -18,6 +18,9 @@ from logctl.common.errors import OperationFailed
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
 from logctl.wire.records import CRC_START, HEADER_BYTES, MAGIC, iter_batches, read_header
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 
 class Batches(NamedTuple):
@@ -44,7 +47,7 @@ class BatchReader(Consumer):
         for event in self.events():
             yield Batches(event.partition, event.batches) if isinstance(event, Portion) else event
 
-    def _walk(self, cursor: FetchCursor, answer: Any) -> tuple[list[memoryview], list[WalkedBatch]]:
+    def _walk(self, cursor: FetchCursor, answer: PartitionData) -> tuple[list[memoryview], list[WalkedBatch]]:
         """Returns all batches of an answer; the cursor ends up behind them."""
         kept: list[memoryview] = []
         before = cursor.offset

@@ -22,7 +22,7 @@ import struct
 import time
 from abc import ABC, abstractmethod
 from collections import Counter, deque
-from typing import Any, Final, Generic, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol, TypeVar
 
 from logctl.client.call import Call
 from logctl.client.deadline import Deadline, request_timeout_ms
@@ -34,6 +34,9 @@ from logctl.wire import errors
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import CRC_START
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.produce import ProduceResponse
 
 MAX_IN_FLIGHT: Final = 5
 SEQUENCE_MASK: Final = 0x7FFFFFFF
@@ -133,7 +136,7 @@ class SendFailure(NamedTuple):
 
 
 class ProduceFlight(NamedTuple, Generic[BatchT]):
-    call: Call
+    call: Call[ProduceResponse]
     node: int
     lanes: list[Lane[BatchT]]
     size_bytes: int
@@ -376,7 +379,7 @@ class BatchSender(ABC, Generic[BatchT]):
         names = {lane.topic_id: lane.partition[0] for lane in flight.lanes}
         by_partition = {
             (topic.name or names.get(topic.topic_id), result.index): result
-            for topic in flight.call.response.responses
+            for topic in flight.call.result().responses
             for result in topic.partition_responses
         }
         appended = []

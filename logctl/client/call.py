@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Generic
 
 from logctl.common.errors import LogctlError
 from logctl.wire.api import API
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, ResponseT
 
 if TYPE_CHECKING:
     from logctl.client.link import Link
@@ -24,7 +24,7 @@ class Traffic:
         self.bytes_received = 0
 
 
-class Call:
+class Call(Generic[ResponseT]):
     """One request on its way. `sent`: some of it reached the socket, so the broker may have acted on it.
     `max_version`: the newest version to send it in, for APIs whose later versions have another meaning."""
 
@@ -35,7 +35,7 @@ class Call:
         self.max_version = max_version
         self.link: Link | None = None
         self.sent = False
-        self.response: Any = None
+        self.response: ResponseT | None = None
         self.error: LogctlError | None = None
 
     @property
@@ -56,8 +56,9 @@ class Call:
         """How long a quota still keeps it from being sent."""
         return 0.0 if self.done or self.sent or self.link is None else self.link.throttled_s
 
-    def result(self) -> Any:
-        """The response, or the error raised."""
+    def result(self) -> ResponseT:
+        """Return the response of a call that is done, or raise its error."""
         if self.error is not None:
             raise self.error
+        assert self.response is not None
         return self.response

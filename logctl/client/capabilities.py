@@ -12,7 +12,7 @@ earlier, SCRAM users since 2.7 for example.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl import __version__
 from logctl.client.connections import Gathered
@@ -20,7 +20,9 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, NeedsKRaft, refusal
 from logctl.wire.api import API, BY_NAME, OWN_KEYS
-from logctl.wire.schema import Message
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 
 _PATIENCE_S: Final = 5.0
 
@@ -284,13 +286,13 @@ def _common(ranges: Iterable[tuple[int, int]]) -> tuple[int, int] | None:
     return (lowest, highest) if lowest <= highest else None
 
 
-def versions_request() -> Message:
+def versions_request() -> ApiVersionsRequest:
     from logctl.wire.messages.api_versions import ApiVersionsRequest
 
     return ApiVersionsRequest(client_software_name="logctl", client_software_version=__version__)
 
 
-def ask_each(cluster: Cluster, deadline: Deadline) -> Gathered:
+def ask_each(cluster: Cluster, deadline: Deadline) -> Gathered[int, ApiVersionsResponse]:
     """The ApiVersions answer of every broker that the cluster lists, by its id; a broker that refuses is missing.
 
     A silent broker costs a few seconds, and never more than half of the time there is.
@@ -306,7 +308,7 @@ def ask_each(cluster: Cluster, deadline: Deadline) -> Gathered:
     return Gathered(answers, {**gathered.missing, **refused})
 
 
-def served(answers: Mapping[int, Any]) -> dict[int, dict[int, tuple[int, int]]]:
+def served(answers: Mapping[int, ApiVersionsResponse]) -> dict[int, dict[int, tuple[int, int]]]:
     """Broker -> key -> versions, of the answers of `ask_each`."""
     return {
         node: {one.api_key: (one.min_version, one.max_version) for one in answer.api_keys}

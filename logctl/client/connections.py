@@ -11,7 +11,7 @@ import math
 import selectors
 import time
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, Generic, NamedTuple, TypeVar
 
 from logctl.client.call import Call, Traffic
 from logctl.client.cluster_identity import ExpectedCluster, OtherCluster
@@ -19,7 +19,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Link, State
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
-from logctl.wire.schema import Message, Versions
+from logctl.wire.schema import Message, RequestMessage, ResponseT, Versions
 
 _NEXT_ADDRESS_AFTER_S: Final = 1.0
 """How long connecting may take before the next broker is tried as well."""
@@ -31,22 +31,25 @@ _LOOK_AGAIN_S: Final = 0.2
 _CONNECT_SHARE: Final = 6
 """One of several brokers may take this part of the time left to connect: a sixth."""
 
+KeyT = TypeVar("KeyT")
+AnswerT = TypeVar("AnswerT")
+
 
 class Lost(Unreachable):
     """The connection broke after the request had been sent: the broker may have acted on it."""
 
 
-class Gathered(NamedTuple):
+class Gathered(NamedTuple, Generic[KeyT, AnswerT]):
     """The responses of several brokers, by the keys of the requests, and the errors of the others."""
 
-    answers: dict[Any, Any]
-    missing: dict[Any, LogctlError]
+    answers: dict[KeyT, AnswerT]
+    missing: dict[KeyT, LogctlError]
 
     @property
     def complete(self) -> bool:
         return not self.missing
 
-    def some(self) -> Gathered:
+    def some(self) -> Gathered[KeyT, AnswerT]:
         """Itself. Raises the error when no broker answered."""
         if self.answers or not self.missing:
             return self
@@ -119,22 +122,24 @@ class Client:
         """The longest time for which a broker has sent nothing while a response is pending."""
         return max((link.silent_s for link in self._links.values()), default=0.0)
 
-    def submit(self, address: Address, request: Message, max_version: int | None = None) -> Call:
+    def submit(
+        self, address: Address, request: RequestMessage[ResponseT], max_version: int | None = None
+    ) -> Call[ResponseT]:
         """Send a request to the broker at `address`, and connect first if necessary."""
-        call = Call(request, max_version)
+        call: Call[ResponseT] = Call(request, max_version)
         self._link(address).submit(call)
         if wait_s := call.throttled_s:
             self.on_throttle(address, wait_s)
         return call
 
-    def wait(self, calls: Iterable[Call], deadline: Deadline, *, any_one: bool = False) -> None:
+    def wait(self, calls: Iterable[Call[Message]], deadline: Deadline, *, any_one: bool = False) -> None:
         """Serve all connections until the calls (or any one of them) are done, or until the deadline. The time that a
         quota delays one of them does not count."""
         pending = list(calls)
         enough = any if any_one else all
         self._drive(lambda: enough(call.done for call in pending), deadline, pending)
 
-    def turn(self, calls: Iterable[Call], wait_s: float) -> None:
+    def turn(self, calls: Iterable[Call[Message]], wait_s: float) -> None:
         """Receive for at most `wait_s`; returns as soon as one of the calls is done."""
         pending = list(calls)
         self._drive(lambda: any(call.done for call in pending), Deadline(wait_s))
@@ -144,16 +149,18 @@ class Client:
         link = self._links.get(address)
         return link.throttled_s if link is not None else 0.0
 
-    def ask(self, address: Address, request: Message, deadline: Deadline) -> Any:
+    def ask(self, address: Address, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
         """The response of one broker. Raises Unreachable, NotOffered, or DeadlineExceeded when it does not answer."""
         call = self.submit(address, request)
         self.wait([call], deadline)
         return self.finish(call, deadline)
 
-    def ask_one_of(self, addresses: Sequence[Address], request: Message, deadline: Deadline) -> Any:
+    def ask_one_of(
+        self, addresses: Sequence[Address], request: RequestMessage[ResponseT], deadline: Deadline
+    ) -> ResponseT:
         """The response of the first of several brokers. When it is slow, the next ones are asked as well, and the first
         response counts. For requests that change nothing. Raises what `ask` does."""
-        calls: list[Call] = []
+        calls: list[Call[ResponseT]] = []
         for address in addresses:
             calls.append(self.submit(address, request))
             self._give_time(calls, deadline)
@@ -166,7 +173,7 @@ class Client:
                 call.link.give_up(deadline.limit)
         return self.finish(chosen, deadline)
 
-    def _give_time(self, calls: list[Call], deadline: Deadline) -> None:
+    def _give_time(self, calls: Sequence[Call[Message]], deadline: Deadline) -> None:
         """Wait as long as the last broker may take to connect, and then to answer."""
         last = calls[-1]
         assert last.link is not None
@@ -176,7 +183,9 @@ class Client:
             answer_s = _patience_s(last.link, min(_NEXT_ANSWER_AFTER_S, deadline.left_s / 3))
             self._drive(lambda: _decided(calls) or last.done, deadline.at_most(answer_s), calls)
 
-    def scatter(self, requests: Mapping[Any, tuple[Address, Message]], deadline: Deadline) -> Gathered:
+    def scatter(
+        self, requests: Mapping[KeyT, tuple[Address, RequestMessage[ResponseT]]], deadline: Deadline
+    ) -> Gathered[KeyT, ResponseT]:
         """Ask several brokers at once and collect until the deadline. A connection that does not get ready is closed
         earlier, to leave time for what follows: at once when others are ready, or else about halfway."""
         calls = {name: self.submit(address, request) for name, (address, request) in requests.items()}
@@ -194,7 +203,7 @@ class Client:
                 missing[name] = error
         return Gathered(answers, missing)
 
-    def finish(self, call: Call, deadline: Deadline) -> Any:
+    def finish(self, call: Call[ResponseT], deadline: Deadline) -> ResponseT:
         """The response of a call after `wait`, or an error that says how far it got.
 
         Without a response the connection is closed: later responses would wait behind the missing one.
@@ -277,7 +286,7 @@ class Client:
         if (link := self._links.get(address)) and not link.busy:
             link.close()
 
-    def _drive(self, enough: Callable[[], bool], deadline: Deadline, awaited: Sequence[Call] = ()) -> None:
+    def _drive(self, enough: Callable[[], bool], deadline: Deadline, awaited: Sequence[Call[Message]] = ()) -> None:
         """Serve the connections until `enough()`. The time that a quota delays one of the calls `awaited` does not
         count."""
         while not enough():
@@ -335,7 +344,7 @@ def _advance(links: list[Link], timeout_s: float) -> bool:
     return bool(events)
 
 
-def _decided(calls: Iterable[Call]) -> bool:
+def _decided(calls: Iterable[Call[Message]]) -> bool:
     """Whether a broker has answered, or failed in a way that another broker would too."""
     return any(call.done and not isinstance(call.error, Unreachable | DeadlineExceeded) for call in calls)
 

@@ -16,10 +16,12 @@ from logctl.client.routing import Cluster, ClusterBroker, refusal, refusal_in
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
-from logctl.wire.schema import Message
+from logctl.wire.schema import RequestMessage, ResponseT
 
 if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
+    from logctl.wire.messages.find_coordinator import Coordinator, FindCoordinatorRequest, FindCoordinatorResponse
+    from logctl.wire.messages.offset_commit import OffsetCommitRequest
 
 _PATIENCE_S: Final = 5.0
 _FAILOVER_S: Final = 10.0
@@ -75,15 +77,16 @@ class Coordinators:
     def ask(
         self,
         groups: Iterable[str],
-        request: Callable[[list[str]], Message],
-        read: Callable[[Message, Any], Iterable[GroupResult]],
+        request: Callable[[list[str]], RequestMessage[ResponseT]],
+        read: Callable[[Sequence[str], ResponseT], Iterable[GroupResult]],
         deadline: Deadline,
         *,
         final: Sequence[int] = (),
         together: bool = True,
     ) -> CoordinatorAnswers:
-        """Ask about groups: `request` makes the request for some of them, `read` takes the result of each from the
-        response. Error codes in `final` are left to the caller; `together`: a request may be about several groups."""
+        """Ask about groups: `request` makes the request for some of them, `read` gets these groups and the
+        response, and returns the result of each. Error codes in `final` are left to the caller; `together`: a request
+        may be about several groups."""
         answers = CoordinatorAnswers({}, {}, {})
         pending = list(dict.fromkeys(groups))
         patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
@@ -111,8 +114,8 @@ class Coordinators:
 
     def _scatter(
         self,
-        asked: dict[Any, tuple[Address, Message]],
-        read: Callable[[Message, Any], Iterable[GroupResult]],
+        asked: dict[tuple[str, ...], tuple[Address, RequestMessage[ResponseT]]],
+        read: Callable[[Sequence[str], ResponseT], Iterable[GroupResult]],
         answers: CoordinatorAnswers,
         again: dict[str, LogctlError],
         deadline: Deadline,
@@ -127,13 +130,13 @@ class Coordinators:
                 failure = type(error)(f"the coordinator of group {group}: {error.message}", error.hint)
                 (again if unseen else answers.failures)[group] = failure
         for names, response in gathered.answers.items():
-            yield from read(asked[names][1], response)
+            yield from read(names, response)
 
     def _asked(
-        self, groups: list[str], request: Callable[[list[str]], Message], together: bool
-    ) -> dict[Any, tuple[Address, Message]]:
+        self, groups: list[str], request: Callable[[list[str]], RequestMessage[ResponseT]], together: bool
+    ) -> dict[tuple[str, ...], tuple[Address, RequestMessage[ResponseT]]]:
         """The requests to send, by the groups that each is about."""
-        by_place: dict[Any, list[str]] = {}
+        by_place: dict[Address | str, list[str]] = {}
         for group in groups:
             by_place.setdefault(self.of[group].address if together else group, []).append(group)
         return {tuple(names): (self.of[names[0]].address, request(names)) for names in by_place.values()}
@@ -146,7 +149,7 @@ class Coordinators:
             self.of.update(find_coordinators(self.cluster, GROUP, wanted, again, answers.failures, deadline))
 
 
-def find_request(key_type: int, keys: list[str]) -> Message:
+def find_request(key_type: int, keys: list[str]) -> FindCoordinatorRequest:
     """With the fields of all versions: up to version 3 a request is about one key."""
     from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 
@@ -162,6 +165,7 @@ def find_coordinators(
     deadline: Deadline,
 ) -> dict[str, ClusterBroker]:
     """The coordinator of each key. Errors that may pass are added to `again`, the others to `failures`."""
+    results: Mapping[str, Coordinator | FindCoordinatorResponse]
     if newest(cluster, "FindCoordinator", deadline) >= _FIRST_FIND_WITH_MANY_KEYS:
         results = {result.key: result for result in cluster.ask(find_request(key_type, keys), deadline).coordinators}
     else:  # no error code redirects the request: the caller repeats it
@@ -198,7 +202,7 @@ def worst_code(response: Any) -> int:
 
 def commit_request(
     cluster: Cluster, group: str, offsets: Mapping[TopicPartition, int], member_id: str = "", epoch: int = -1
-) -> Any:
+) -> OffsetCommitRequest:
     """The request that commits the next offsets to read, of a member or, without one, of a client outside the group."""
     from logctl.client.positions import by_topic
     from logctl.wire.messages.offset_commit import (

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from itertools import count
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -17,6 +17,9 @@ from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic, ForgottenTopic
 from logctl.wire.primitives import ZERO_UUID
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import FetchResponse, PartitionData
 
 _NO_SESSION: Final = -1
 """As the epoch of a request; this also ends the session that the request names."""
@@ -134,7 +137,7 @@ class ClientFetchSession:
         """Returns the request that frees the broker's session, if there is one."""
         return self.request({}, FetchOptions(0, 0)) if self._id else None
 
-    def answers(self, response: Any) -> list[tuple[TopicPartition, Any]]:
+    def answers(self, response: FetchResponse) -> list[tuple[TopicPartition, PartitionData]]:
         """Advance the session, and return the partitions of the response."""
         if response.error_code:
             self.reset()
@@ -162,7 +165,7 @@ class FetchedOnce(NamedTuple):
     """`answers` may have error codes. `failures`: the partitions without a leader, or whose request failed. A quota
     (`is_throttled`) withholds records, and may leave partitions out of both."""
 
-    answers: dict[TopicPartition, Any]
+    answers: dict[TopicPartition, PartitionData]
     failures: dict[TopicPartition, LogctlError]
     is_throttled: bool
 
@@ -184,7 +187,7 @@ def fetch_once(
     sessions = {node: ClientFetchSession() for node in grouped}
     requests = {node: sessions[node].request({key: wanted[key] for key in grouped[node]}, options) for node in grouped}
     responses, missing = cluster.scatter(requests, deadline)
-    answers: dict[TopicPartition, Any] = {}
+    answers: dict[TopicPartition, PartitionData] = {}
     for node, response in responses.items():
         answers |= {partition: answer for partition, answer in sessions[node].answers(response) if partition in wanted}
         if response.error_code:

@@ -20,7 +20,7 @@ import math
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
 
 from logctl.client.call import Call
 from logctl.client.deadline import Deadline, now_ms
@@ -31,9 +31,13 @@ from logctl.client.read_errors import read_refusal
 from logctl.client.routing import Cluster, Leader, Metadata, refusal
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
-from logctl.wire.messages.fetch import FetchRequest
+from logctl.wire.messages.fetch import FetchRequest, FetchResponse, PartitionData
 from logctl.wire.primitives import ZERO_UUID
+from logctl.wire.schema import Message
 from logctl.wire.special_timestamps import EARLIEST, LATEST
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.offset_for_leader_epoch import OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse
 
 _LOOKUP_S: Final = 5.0
 _SILENCE_S: Final = 15.0
@@ -51,15 +55,15 @@ class Fetched(NamedTuple, Generic[CursorT]):
     have not changed. `received_bytes` includes the records of partitions that are no longer read."""
 
     node: int
-    response: Any
+    response: FetchResponse
     cursors: dict[TopicPartition, CursorT]
-    answers: list[tuple[CursorT, Any]]
+    answers: list[tuple[CursorT, PartitionData]]
     received_bytes: int
     sent_ms: int
 
 
 class _Flight(NamedTuple, Generic[CursorT]):
-    call: Call
+    call: Call[FetchResponse | OffsetForLeaderEpochResponse]
     cursors: dict[TopicPartition, CursorT]
     sent_s: float
     sent_ms: int
@@ -170,7 +174,7 @@ class PartitionFetcher(ABC, Generic[CursorT]):
         self._leaders, self._needs_routing = {}, True
 
     @property
-    def _calls(self) -> list[Call]:
+    def _calls(self) -> list[Call[Message]]:
         return [leader.flight.call for leader in self._leaders.values() if leader.flight]
 
     # -- errors and metadata -------------------------------------------------------------------------------------------
@@ -284,6 +288,7 @@ class PartitionFetcher(ABC, Generic[CursorT]):
                 leader.link = link
                 for cursor in leader.cursors:
                     cursor.checked_epoch = None
+            call: Call[FetchResponse | OffsetForLeaderEpochResponse]
             if epochs := self._epochs_to_check(cursors):
                 cursors = {partition: cursors[partition] for partition in epochs}
                 call = client.submit(address, self._epochs_request(epochs))
@@ -312,7 +317,7 @@ class PartitionFetcher(ABC, Generic[CursorT]):
                     epochs[partition] = epoch
         return epochs
 
-    def _epochs_request(self, epochs: Mapping[TopicPartition, int]) -> Any:
+    def _epochs_request(self, epochs: Mapping[TopicPartition, int]) -> OffsetForLeaderEpochRequest:
         from logctl.wire.messages import offset_for_leader_epoch as messages
 
         topics: dict[str, list[Any]] = {}
@@ -359,12 +364,12 @@ class PartitionFetcher(ABC, Generic[CursorT]):
                 raise
             self._delay(flight.cursors.values(), error)
             return
-        if is_fetch:
+        if isinstance(response, FetchResponse):
             self._absorb_fetch(node, flight, response)
         else:
             self._absorb_epochs(node, flight, response)
 
-    def _absorb_epochs(self, node: int, flight: _Flight[CursorT], response: Any) -> None:
+    def _absorb_epochs(self, node: int, flight: _Flight[CursorT], response: OffsetForLeaderEpochResponse) -> None:
         request: Any = flight.call.request
         asked = {(topic.topic, entry.partition): entry for topic in request.topics for entry in topic.partitions}
         answers = {(topic.topic, entry.partition): entry for topic in response.topics for entry in topic.partitions}
@@ -387,7 +392,7 @@ class PartitionFetcher(ABC, Generic[CursorT]):
         if self._confirm_topic(cursor):
             self._on_truncated(cursor, min(end_offset, cursor.offset), is_exact=is_exact)
 
-    def _absorb_fetch(self, node: int, flight: _Flight[CursorT], response: Any) -> None:
+    def _absorb_fetch(self, node: int, flight: _Flight[CursorT], response: FetchResponse) -> None:
         request: Any = flight.call.request
         leader, is_incremental = self._leaders[node], request.session_epoch > 0
         partitions = leader.session.answers(response)

@@ -17,8 +17,8 @@ from __future__ import annotations
 
 import base64
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from logctl.client.coordinators import Coordinators, GroupMetadata, GroupResult, commit_request, newest, worst_code
 from logctl.client.deadline import Deadline
@@ -26,7 +26,20 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, RequestMessage
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.consumer_group_heartbeat import (
+        ConsumerGroupHeartbeatRequestTopicPartitions,
+        ConsumerGroupHeartbeatResponse,
+        ConsumerGroupHeartbeatResponseTopicPartitions,
+    )
+    from logctl.wire.messages.heartbeat import HeartbeatRequest
+    from logctl.wire.messages.join_group import JoinGroupRequest
+    from logctl.wire.messages.leave_group import LeaveGroupRequest
+    from logctl.wire.messages.sync_group import SyncGroupRequest
+
+_ResponseT = TypeVar("_ResponseT", bound=Message)
 
 _JOIN_EPOCH: Final = 0
 _NO_EPOCH: Final = -1
@@ -168,7 +181,9 @@ class GroupMember:
         if unknown := set(topics) - self._cluster.topic_ids.keys():
             self._cluster.refresh(deadline, unknown)
 
-    def _ask(self, request: Message, deadline: Deadline, accepted: Iterable[int] = errors.ERRORS) -> Any:
+    def _ask(
+        self, request: RequestMessage[_ResponseT], deadline: Deadline, accepted: Iterable[int] = errors.ERRORS
+    ) -> _ResponseT:
         return ask_coordinator(self._coordinators, self._group, request, deadline, accepted)
 
     # -- the consumer protocol ---------------------------------------------------------------------------------------
@@ -203,12 +218,12 @@ class GroupMember:
         if response.assignment is not None:
             self._reconcile(membership, response.assignment.topic_partitions, deadline)
 
-    def _send_consumer_heartbeat(self, deadline: Deadline, **fields: Any) -> Any:
+    def _send_consumer_heartbeat(self, deadline: Deadline, **fields: Any) -> ConsumerGroupHeartbeatResponse:
         from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 
         return self._ask(ConsumerGroupHeartbeatRequest(self._group, self._member_id, self._epoch, **fields), deadline)
 
-    def _assignment_by_id(self) -> list[Any]:
+    def _assignment_by_id(self) -> list[ConsumerGroupHeartbeatRequestTopicPartitions]:
         from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequestTopicPartitions
 
         return [
@@ -216,7 +231,12 @@ class GroupMember:
             for topic, numbers in by_topic(sorted(self.assignment)).items()
         ]
 
-    def _reconcile(self, membership: ConsumerMembership, topics: Iterable[Any], deadline: Deadline) -> None:
+    def _reconcile(
+        self,
+        membership: ConsumerMembership,
+        topics: Iterable[ConsumerGroupHeartbeatResponseTopicPartitions],
+        deadline: Deadline,
+    ) -> None:
         """Release the revoked partitions, then take the new ones."""
         names = {topic_id: name for name, topic_id in self._cluster.topic_ids.items()}
         known = [topic for topic in topics if topic.topic_id in names]
@@ -255,11 +275,11 @@ class GroupMember:
         if self._ask_classic(heartbeat_request(self.metadata), deadline).error_code:
             self._join_classic(membership, deadline)
 
-    def _ask_classic(self, request: Message, deadline: Deadline) -> Any:
+    def _ask_classic(self, request: RequestMessage[_ResponseT], deadline: Deadline) -> _ResponseT:
         return self._ask(request, deadline.at_most(_CLASSIC_REQUEST_TIMEOUT_S), _REJOIN)
 
 
-def join_request(member: GroupMetadata, membership: ClassicMembership, rebalance_timeout_ms: int) -> Message:
+def join_request(member: GroupMetadata, membership: ClassicMembership, rebalance_timeout_ms: int) -> JoinGroupRequest:
     from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 
     return JoinGroupRequest(
@@ -273,7 +293,9 @@ def join_request(member: GroupMetadata, membership: ClassicMembership, rebalance
     )
 
 
-def sync_request(member: GroupMetadata, membership: ClassicMembership, assignments: Mapping[str, bytes]) -> Message:
+def sync_request(
+    member: GroupMetadata, membership: ClassicMembership, assignments: Mapping[str, bytes]
+) -> SyncGroupRequest:
     """`assignments`: by member id; only those of the group's leader count."""
     from logctl.wire.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
 
@@ -282,13 +304,13 @@ def sync_request(member: GroupMetadata, membership: ClassicMembership, assignmen
     return SyncGroupRequest(*identity, membership.protocol_type, membership.protocol_name, entries)
 
 
-def heartbeat_request(member: GroupMetadata) -> Message:
+def heartbeat_request(member: GroupMetadata) -> HeartbeatRequest:
     from logctl.wire.messages.heartbeat import HeartbeatRequest
 
     return HeartbeatRequest(member.group_id, member.generation, member.member_id, member.instance_id)
 
 
-def leave_request(member: GroupMetadata) -> Message:
+def leave_request(member: GroupMetadata) -> LeaveGroupRequest:
     from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
 
     identity = MemberIdentity(member_id=member.member_id, group_instance_id=member.instance_id)
@@ -304,12 +326,16 @@ def first_member(coordinators: Coordinators, group: str, deadline: Deadline) -> 
 
 
 def ask_coordinator(
-    coordinators: Coordinators, group: str, request: Message, deadline: Deadline, accepted: Iterable[int]
-) -> Any:
+    coordinators: Coordinators,
+    group: str,
+    request: RequestMessage[_ResponseT],
+    deadline: Deadline,
+    accepted: Iterable[int],
+) -> _ResponseT:
     """The response of the group's coordinator. Raises for error codes other than the `accepted` ones."""
-    responses: list[Any] = []
+    responses: list[_ResponseT] = []
 
-    def read(_: Message, response: Any) -> Iterator[GroupResult]:
+    def read(_: Sequence[str], response: _ResponseT) -> Iterator[GroupResult]:
         responses.append(response)
         yield GroupResult(group, worst_code(response), None, response)
 

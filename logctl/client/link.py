@@ -75,7 +75,7 @@ class State(Enum):
     CLOSED = "closed"
 
 
-class _LoginCall(Call):
+class _LoginCall(Call[Message]):
     """A request of the login, which the link sends by itself."""
 
     __slots__ = ()
@@ -99,7 +99,7 @@ class Link:
         self._traffic = traffic
         self._unconfirmed = expected
         """Empty once the cluster id is checked."""
-        self._identity_call: Call | None = None
+        self._identity_call: Call[Message] | None = None
         """The Metadata request for that check, while its response is awaited."""
         self._requires_identity = False
         self._login: SaslExchange | None = None
@@ -113,10 +113,10 @@ class Link:
         self._channel: Channel | None = None
         self._candidates: list[Any] = []
         self._refusals: list[str] = []
-        self._queue: deque[Call] = deque()
+        self._queue: deque[Call[Message]] = deque()
         self._conversation = ClientConversation(client_id, software=("logctl", __version__), peer=str(address))
         self._outgoing: deque[memoryview] = deque()
-        self._unsent: deque[tuple[int, Call]] = deque()
+        self._unsent: deque[tuple[int, Call[Message]]] = deque()
         self._written_bytes = 0
         self._queued_bytes = 0
 
@@ -127,7 +127,7 @@ class Link:
         """What the broker serves, by API key; empty while that is not known."""
         return self._conversation.versions
 
-    def submit(self, call: Call) -> None:
+    def submit(self, call: Call[Message]) -> None:
         """Send `call` as soon as the broker's versions are known; fails it at once on a link that is closed."""
         call.link = self
         if self.state is State.READY and self._renew_at_s is not None and time.monotonic() >= self._renew_at_s:
@@ -347,7 +347,7 @@ class Link:
         if isinstance(call.error, NotOffered):  # a controller's listener
             self._check_identity(call, None)
 
-    def _check_identity(self, call: Call, cluster_id: str | None) -> None:
+    def _check_identity(self, call: Call[Message], cluster_id: str | None) -> None:
         """Confirm the cluster, or fail all calls and close."""
         try:
             for expected in self._unconfirmed:
@@ -377,7 +377,7 @@ class Link:
         if call.error is not None:
             self._close(call.error)
 
-    def _login_answered(self, call: Call) -> None:
+    def _login_answered(self, call: Call[Message]) -> None:
         assert self._login is not None
         try:
             following = self._login.proceed(call.response)
@@ -393,7 +393,7 @@ class Link:
 
     # -- writing -----------------------------------------------------------------------------------------------------
 
-    def _send(self, call: Call) -> None:
+    def _send(self, call: Call[Message]) -> None:
         idle = not self._conversation.pending
         try:
             version = self._conversation.version_for(call.request.api_key, call.max_version)
@@ -446,7 +446,7 @@ class Link:
             _, call = self._unsent.popleft()
             call.sent = True
             if not expects_response(call.request):
-                call.response = True
+                call.response = Message()  # marks the call as done
 
     # -- reading -----------------------------------------------------------------------------------------------------
 
@@ -470,7 +470,7 @@ class Link:
                 return
 
     def _answered_with(self, answer: CorrelatedResponse) -> None:
-        call: Call | None = answer.context
+        call: Call[Message] | None = answer.context
         if call is None:
             self._versions_answered()
             return
@@ -523,7 +523,7 @@ class Link:
         self._queue.clear()
         self._outgoing.clear()
 
-    def _waiting(self) -> list[Call]:
+    def _waiting(self) -> list[Call[Message]]:
         sent = [request.context for request in self._conversation.pending]
         known = [*sent, *(call for _, call in self._unsent), *self._queue]
         return [call for call in known if call is not None and not call.done]

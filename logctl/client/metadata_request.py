@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
-from logctl.wire.schema import Message
+if TYPE_CHECKING:
+    from logctl.wire.messages.metadata import MetadataRequest
 
 
 def metadata_request(
@@ -13,7 +15,7 @@ def metadata_request(
     *,
     create: bool = False,
     operations: bool = False,
-) -> Message:
+) -> MetadataRequest:
     """The request for these topics, or for all with None. `operations`: with the user's rights on each."""
     from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 

@@ -11,7 +11,7 @@ import re
 import time
 from collections.abc import Iterable, Mapping
 from enum import Enum
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.read_errors import STORAGE_FAULTS, may_pass, read_refusal
@@ -19,8 +19,10 @@ from logctl.client.routing import Cluster, leaderless
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.wire import errors
-from logctl.wire.schema import Message
 from logctl.wire.special_timestamps import EARLIEST, LATEST
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse
 
 TopicPartition = tuple[str, int]
 """(topic, partition)."""
@@ -173,10 +175,10 @@ def list_offsets(
 
 def offsets_request(
     partitions: list[TopicPartition], timestamps: Mapping[TopicPartition, int], committed: bool, deadline: Deadline
-) -> Any:
+) -> ListOffsetsRequest:
     from logctl.wire.messages.list_offsets import ListOffsetsPartition
 
-    topics: dict[str, list[Any]] = {}
+    topics: dict[str, list[ListOffsetsPartition]] = {}
     for partition in partitions:
         topic, number = partition
         entry = ListOffsetsPartition(partition_index=number, timestamp=timestamps[partition])
@@ -184,7 +186,9 @@ def offsets_request(
     return entries_request(topics, committed, deadline.left_ms)
 
 
-def entries_request(topics: Mapping[str, list[Any]], committed: bool, timeout_ms: int) -> Message:
+def entries_request(
+    topics: Mapping[str, list[ListOffsetsPartition]], committed: bool, timeout_ms: int
+) -> ListOffsetsRequest:
     """The ListOffsets request with these ListOffsetsPartition entries, which topics may share."""
     from logctl.wire.messages.list_offsets import ListOffsetsRequest, ListOffsetsTopic
 
@@ -196,7 +200,7 @@ def entries_request(topics: Mapping[str, list[Any]], committed: bool, timeout_ms
     )
 
 
-def _take(response: Any, found: dict[TopicPartition, int], trouble: dict[TopicPartition, int]) -> None:
+def _take(response: ListOffsetsResponse, found: dict[TopicPartition, int], trouble: dict[TopicPartition, int]) -> None:
     for topic in response.topics:
         for entry in topic.partitions:
             partition = topic.name, entry.partition_index

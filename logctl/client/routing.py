@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from enum import Enum
 from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
 
 from logctl.client.connections import Client, Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
@@ -31,7 +31,11 @@ from logctl.client.metadata_request import metadata_request as metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, RequestMessage, ResponseT
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_damage import DescribeDamageRequest
+    from logctl.wire.messages.metadata import MetadataResponse
 
 
 class Destination(Enum):
@@ -139,19 +143,29 @@ def _is_idempotent(request: Any) -> bool:
     return name in _IDEMPOTENT and (name != "DeleteTopics" or all(topic.name is None for topic in request.topics))
 
 
-class ChangeAnswer(NamedTuple):
+class ChangeAnswer(NamedTuple, Generic[ResponseT]):
     """`may_be_repeated`: an earlier copy of the request may have been carried out."""
 
-    response: Any
+    response: ResponseT
     may_be_repeated: bool
 
 
-def top_level(response: Any) -> Iterable[int]:
+class ErrorResult(Protocol):
+    """A response, or a result inside a response, that has an error code and a message."""
+
+    @property
+    def error_code(self) -> int: ...
+
+    @property
+    def error_message(self) -> str | None: ...
+
+
+def top_level(response: Message) -> Iterable[int]:
     """The error code of the whole response, where it has one."""
     return (getattr(response, "error_code", errors.NONE),)
 
 
-def item_codes(field: str) -> Callable[[Any], Iterable[int]]:
+def item_codes(field: str) -> Callable[[Message], Iterable[int]]:
     """For `Cluster.ask`: the error codes of the results that a response lists in `field`."""
     return lambda response: [result.error_code for result in getattr(response, field)]
 
@@ -182,12 +196,17 @@ class Cluster:
         self.last_topics: dict[str, Any] = {}
         """The topics that were last made of metadata, by name; their unchanged parts are used again."""
         self._entrance: Address | None = None
-        self._whole: tuple[Any, Metadata, dict[str, Any]] | None = None
-        self._learnt: tuple[Any, Metadata] | None = None
+        self._whole: tuple[MetadataResponse, Metadata, dict[str, Any]] | None = None
+        self._learnt: tuple[MetadataResponse, Metadata] | None = None
 
     # -- asking ------------------------------------------------------------------------------------------------------
 
-    def ask(self, request: Message, deadline: Deadline, codes: Callable[[Any], Iterable[int]] = top_level) -> Any:
+    def ask(
+        self,
+        request: RequestMessage[ResponseT],
+        deadline: Deadline,
+        codes: Callable[[ResponseT], Iterable[int]] = top_level,
+    ) -> ResponseT:
         """Send `request` where its API belongs (any broker or the controller) and answer its response.
 
         `codes` picks from the response the error codes that may redirect the request. Raises Unreachable, NotOffered,
@@ -196,8 +215,11 @@ class Cluster:
         return self.change(request, deadline, codes).response
 
     def change(
-        self, request: Message, deadline: Deadline, codes: Callable[[Any], Iterable[int]] = top_level
-    ) -> ChangeAnswer:
+        self,
+        request: RequestMessage[ResponseT],
+        deadline: Deadline,
+        codes: Callable[[ResponseT], Iterable[int]] = top_level,
+    ) -> ChangeAnswer[ResponseT]:
         """As `ask`, for a change that the controller refuses when it has been carried out already."""
         backoff = Backoff()
         unknown: DeadlineExceeded | None = None
@@ -246,7 +268,7 @@ class Cluster:
         self._entrance = None
         self.refresh(deadline)
 
-    def _ask_responsive(self, request: Message, deadline: Deadline) -> Any:
+    def _ask_responsive(self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
         """Ask the broker that the request belongs to, and others when it is silent: every broker answers reads, and
         forwards what is the controller's. A change goes to one broker, over a connection that is ready."""
         places = self._places(request, deadline)
@@ -281,7 +303,9 @@ class Cluster:
         self.client.bootstrap.extend(known)
         return self.client.entrance(deadline)
 
-    def scatter(self, requests: Mapping[int, Message], deadline: Deadline) -> Gathered:
+    def scatter(
+        self, requests: Mapping[int, RequestMessage[ResponseT]], deadline: Deadline
+    ) -> Gathered[int, ResponseT]:
         """Ask several brokers by id at once; those that do not answer in time are named in `missing`."""
         return self.client.scatter({node: (self.address(node), asked) for node, asked in requests.items()}, deadline)
 
@@ -340,7 +364,7 @@ class Cluster:
             response = self._ask_each_entrance(request, deadline)
         return self._learn(response, is_whole=topics is None)
 
-    def _ask_each_entrance(self, request: Message, deadline: Deadline) -> Any:
+    def _ask_each_entrance(self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
         """Ask anew, and go on to the next bootstrap address while a broker closes the connection at the request."""
         bootstrap, attempts = self.client.bootstrap, len(self.client.bootstrap)
         while True:
@@ -367,7 +391,7 @@ class Cluster:
         hint = faults[0].hint[:1].lower() + faults[0].hint[1:]
         return Unreachable(f"the broker at {address} has left the cluster, because {offline}", hint)
 
-    def _learn(self, response: Any, *, is_whole: bool = False) -> Metadata:
+    def _learn(self, response: MetadataResponse, *, is_whole: bool = False) -> Metadata:
         """`is_whole`: the response has all topics. What was derived from it outlasts requests for fewer topics."""
         if self._learnt is not None and self._learnt[0] is response:
             return self._learnt[1]
@@ -379,6 +403,8 @@ class Cluster:
             self._whole = response, learnt, self.derived
         self.cluster_id, self.controller_id, self.brokers, _ = learnt
         for topic in response.topics:
+            if topic.name is None:  # an unknown topic id
+                continue
             if topic.error_code == errors.NONE:
                 self.topic_ids[topic.name] = topic.topic_id
             name, leaders = topic.name, self.leaders
@@ -412,7 +438,7 @@ def leaderless(places: Iterable[tuple[str, int]]) -> OperationFailed:
     )
 
 
-def metadata_from(response: Any) -> Metadata:
+def metadata_from(response: MetadataResponse) -> Metadata:
     brokers = {
         broker.node_id: ClusterBroker(broker.node_id, Address(broker.host, broker.port), broker.rack)
         for broker in response.brokers
@@ -420,7 +446,7 @@ def metadata_from(response: Any) -> Metadata:
     return Metadata(response.cluster_id, response.controller_id, brokers, response.topics)
 
 
-def damage_request() -> Message:
+def damage_request() -> DescribeDamageRequest:
     from logctl.wire.messages.describe_damage import DescribeDamageRequest
 
     return DescribeDamageRequest()
@@ -451,7 +477,7 @@ def refusal(subject: str, code: int, message: str | None = None, hint: str = "",
     return error
 
 
-def refusal_in(result: Any, subject: str, accepted: int = errors.NONE, *, name: str = "") -> LogctlError | None:
+def refusal_in(result: ErrorResult, subject: str, accepted: int = errors.NONE, *, name: str = "") -> LogctlError | None:
     """The refusal in a response, or in one of its results; None for no error, and for the `accepted` code."""
     code = result.error_code
     return None if code in (errors.NONE, accepted) else refusal(subject, code, result.error_message, name=name)

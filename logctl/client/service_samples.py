@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from itertools import islice
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.client.aborted import batches_read
 from logctl.client.admin.partition_offsets import edges
@@ -22,6 +22,9 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.records import Record, check_batch, iter_records
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 _SAMPLED_PARTITIONS: Final = 3
 _SAMPLED_RECORDS: Final = 50
@@ -120,7 +123,7 @@ class _Sampler:
                 obstacles[topic] = fetched.failures.get(partition, late)
         return obstacles
 
-    def _read(self, cursor: FetchCursor, answer: Any) -> None:
+    def _read(self, cursor: FetchCursor, answer: PartitionData) -> None:
         """Move the cursor, and finish it once it has found a record."""
         sample: list[Record] = []
         try:

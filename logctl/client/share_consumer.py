@@ -18,7 +18,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.connections import Lost
 from logctl.client.consumer import partition_counts
@@ -36,6 +36,9 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.records import Record
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.share_fetch import PartitionData
 
 _ROUND_WAIT_S: Final = 0.4
 _UNASSIGNED_STEP_S: Final = 0.02
@@ -218,7 +221,7 @@ class ShareConsumer:
             self._trouble = None
         return [record for key, answer in answers.items() if key in keys for record in self._take(session, key, answer)]
 
-    def _take(self, session: LeaderSession, key: PartitionById, answer: Any) -> list[LockedRecord]:
+    def _take(self, session: LeaderSession, key: PartitionById, answer: PartitionData) -> list[LockedRecord]:
         """Returns the records of a partition's answer, and acknowledges its gaps."""
         partition = self._names[key[0]], key[1]
         if answer.error_code:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import os
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.groups import serves_groups
 from logctl.client.capabilities import ask_each, need
@@ -20,6 +20,9 @@ from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, refusal
 from logctl.wire import errors
 from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
 
 PartitionById = tuple[bytes, int]
 """A topic id and a partition number."""
@@ -94,6 +97,6 @@ class ShareMember:
             self._epoch, self.assignment = _LEAVE_EPOCH, frozenset()
             self._send(None, deadline)
 
-    def _send(self, topics: list[str] | None, deadline: Deadline) -> Any:
+    def _send(self, topics: list[str] | None, deadline: Deadline) -> ShareGroupHeartbeatResponse:
         request = ShareGroupHeartbeatRequest(self._group, self.member_id, self._epoch, None, topics)
         return ask_coordinator(self._coordinators, self._group, request, deadline, errors.ERRORS)

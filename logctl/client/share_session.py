@@ -21,6 +21,9 @@ from logctl.wire import errors
 from logctl.wire.messages import share_acknowledge, share_fetch
 from logctl.wire.record_list import read_records
 from logctl.wire.records import Record, iter_batches
+from logctl.wire.schema import RequestMessage
+
+_SessionResponse = share_fetch.ShareFetchResponse | share_acknowledge.ShareAcknowledgeResponse
 
 _OPEN_EPOCH: Final = 0
 _CLOSE_EPOCH: Final = -1
@@ -60,7 +63,7 @@ def outcome_ranges(outcomes: Iterable[tuple[int, ShareOutcome]]) -> list[Outcome
     return ranges
 
 
-def acquired_in(answer: Any) -> tuple[list[tuple[Record, int]], list[OutcomeRange]]:
+def acquired_in(answer: share_fetch.PartitionData) -> tuple[list[tuple[Record, int]], list[OutcomeRange]]:
     """Returns the acquired records of a partition's answer with their delivery counts, and the acquired offsets
     without a record: markers of transactions, and what compaction has removed. Raises WireError."""
     batches = (batch for batch in iter_batches(answer.records or b"") if not header_of(batch).is_control)
@@ -101,7 +104,7 @@ class LeaderSession:
 
     def fetch(
         self, partitions: frozenset[PartitionById], max_records: int, wait_s: float, deadline: Deadline
-    ) -> dict[PartitionById, Any]:
+    ) -> dict[PartitionById, share_fetch.PartitionData]:
         """Acquire up to `max_records`, and return the answers of the partitions that have records or errors. Apache
         Kafka 4.1 acquires whole batches, and so may exceed the limit. Raises for an error of the whole request."""
         known = self._partitions if self._epoch != _OPEN_EPOCH else frozenset()
@@ -146,7 +149,9 @@ class LeaderSession:
         if self._epoch != _OPEN_EPOCH:
             self._ask(self._acknowledgement({}, _CLOSE_EPOCH), deadline)
 
-    def _acknowledgement(self, ranges: Mapping[PartitionById, Sequence[OutcomeRange]], epoch: int) -> Any:
+    def _acknowledgement(
+        self, ranges: Mapping[PartitionById, Sequence[OutcomeRange]], epoch: int
+    ) -> share_acknowledge.ShareAcknowledgeRequest:
         wire = share_acknowledge
         topics: dict[bytes, list[Any]] = {}
         for (topic_id, number), spans in ranges.items():
@@ -156,9 +161,12 @@ class LeaderSession:
         entries = [wire.AcknowledgeTopic(*row) for row in topics.items()]
         return wire.ShareAcknowledgeRequest(*self._identity, epoch, renews, entries)
 
-    def _ask(self, request: Any, deadline: Deadline) -> Any:
+    def _ask(
+        self, request: share_fetch.ShareFetchRequest | share_acknowledge.ShareAcknowledgeRequest, deadline: Deadline
+    ) -> _SessionResponse:
         epoch, self._epoch = request.share_session_epoch, _OPEN_EPOCH
-        response = self._client.ask(self.address, request, deadline)
+        sent: RequestMessage[_SessionResponse] = request
+        response = self._client.ask(self.address, sent, deadline)
         if not response.error_code:
             self._epoch = 1 if epoch == _LAST_EPOCH else epoch + 1
             self.lock_s = response.acquisition_lock_timeout_ms / 1000 or self.lock_s
@@ -172,5 +180,5 @@ def _by_topic(partitions: Iterable[PartitionById]) -> dict[bytes, list[int]]:
     return numbers
 
 
-def _answers(response: Any) -> dict[PartitionById, Any]:
+def _answers(response: _SessionResponse) -> dict[PartitionById, Any]:
     return {(topic.topic_id, row.partition_index): row for topic in response.responses for row in topic.partitions}

@@ -15,7 +15,7 @@ is an error, unless the caller has asked to rewind: then it is reported, and rea
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.damage_hint import damage_hint
@@ -40,6 +40,9 @@ from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.record_list import read_records
 from logctl.wire.records import HEADER_BYTES, MAGIC, BatchHeader, Record, check_batch, read_header
 from logctl.wire.special_timestamps import LATEST
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 MAX_WAIT_S: Final = 0.5
 _MAX_BYTES: Final = 32 << 20
@@ -212,7 +215,7 @@ class SpanReader(PartitionFetcher[FetchCursor]):
             )
         return 0.0
 
-    def _read(self, cursor: FetchCursor, answer: Any) -> None:
+    def _read(self, cursor: FetchCursor, answer: PartitionData) -> None:
         """Move the cursor over a partition's answer, and make its event."""
         partition, since = cursor.partition, cursor.offset
         self.end_offsets[partition] = answer.last_stable_offset if self._fetch.committed else answer.high_watermark
@@ -226,7 +229,7 @@ class SpanReader(PartitionFetcher[FetchCursor]):
         if cursor.offset > since:
             self._events.append(Portion(partition, since, cursor.offset, cursor.epoch, batches, walked))
 
-    def _walk(self, cursor: FetchCursor, answer: Any) -> tuple[list[memoryview], list[WalkedBatch]]:
+    def _walk(self, cursor: FetchCursor, answer: PartitionData) -> tuple[list[memoryview], list[WalkedBatch]]:
         """Returns the batches with records, and all batches. A broker sends as much as fits, also behind the stop."""
         batches, walked, stop = [], [], cursor.stop
         try:

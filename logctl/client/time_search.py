@@ -17,7 +17,7 @@ last stable offset.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp, OffsetsAndTimestamps, spots_at
@@ -30,6 +30,9 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.wire.errors import WireError
 from logctl.wire.records import BatchHeader, iter_records, lacks_max_timestamp
 from logctl.wire.special_timestamps import MAX_TIMESTAMP
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 NO_RECORD: Final = OffsetAndTimestamp(-1, -1, -1)
 
@@ -251,7 +254,7 @@ class _BatchScanner(SpanReader):
             left = sum(max(0, (cursor.stop or 0) - cursor.offset) for cursor in self._cursors.values())
             show(f"searching by time: {self._read_bytes >> 20:,} MiB read, at most {left:,} records left")
 
-    def _walk(self, cursor: FetchCursor, answer: Any) -> tuple[list[memoryview], list[WalkedBatch]]:
+    def _walk(self, cursor: FetchCursor, answer: PartitionData) -> tuple[list[memoryview], list[WalkedBatch]]:
         if cursor.partition not in self._begun:
             self._begin(cursor, answer.high_watermark)
         self._read_bytes += len(answer.records or b"")

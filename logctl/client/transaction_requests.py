@@ -11,7 +11,7 @@ transaction themselves, and EndTxn returns a new epoch. Without it, requests sta
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.capabilities import versions_request
 from logctl.client.coordinators import GROUP, TRANSACTION, GroupMetadata, find_request, newest
@@ -30,7 +30,11 @@ from logctl.wire.messages.txn_offset_commit import (
     TxnOffsetCommitRequestPartition,
     TxnOffsetCommitRequestTopic,
 )
-from logctl.wire.schema import Message
+from logctl.wire.schema import RequestMessage, ResponseT
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.add_partitions_to_txn import AddPartitionsToTxnResponse
+    from logctl.wire.messages.txn_offset_commit import TxnOffsetCommitResponse
 
 Identity = tuple[int, int]
 """Producer id and epoch."""
@@ -149,13 +153,13 @@ class TransactionRequests:
 
     def _ask(
         self,
-        request: Message,
+        request: RequestMessage[ResponseT],
         max_version: int | None,
         deadline: Deadline,
-        codes: Callable[[Any], Iterable[int]] = top_level,
+        codes: Callable[[ResponseT], Iterable[int]] = top_level,
         subject: str = "",
         key: tuple[int, str] | None = None,
-    ) -> Any:
+    ) -> ResponseT:
         """`key`: type and key of the coordinator, by default that of the transactional id."""
         key = key or (TRANSACTION, self._id)
         subject = f"transactional id {self._id}{', ' if subject else ''}{subject}"
@@ -168,7 +172,7 @@ class TransactionRequests:
                 failure = type(lost)(f"{subject}: {lost.message}", lost.hint)
                 self._coordinators.pop(key, None)
             else:
-                if code == errors.NONE:
+                if response is not None and code == errors.NONE:
                     return response
                 failure = refusal(subject, code, hint=_HINTS.get(code, ""))
                 if not errors.describe(code).retriable:
@@ -182,11 +186,11 @@ class TransactionRequests:
     def _attempt(
         self,
         key: tuple[int, str],
-        request: Message,
+        request: RequestMessage[ResponseT],
         max_version: int | None,
-        codes: Callable[[Any], Iterable[int]],
+        codes: Callable[[ResponseT], Iterable[int]],
         deadline: Deadline,
-    ) -> tuple[int, Any]:
+    ) -> tuple[int, ResponseT | None]:
         """The decisive error code, of the coordinator's lookup or of the request, and the response."""
         if key not in self._coordinators and (code := self._find(key, deadline)):
             return code, None
@@ -209,7 +213,7 @@ class TransactionRequests:
         found = response.coordinators[0] if response.coordinators else response
         if not found.error_code:
             self._coordinators[key] = Address(found.host, found.port)
-        return int(found.error_code)
+        return found.error_code
 
 
 def _decisive(codes: Iterable[int]) -> int:
@@ -222,15 +226,15 @@ def _decisive(codes: Iterable[int]) -> int:
     )
 
 
-def _add_partitions_codes(response: Any) -> Iterable[int]:
+def _add_partitions_codes(response: AddPartitionsToTxnResponse) -> Iterable[int]:
     topics = response.results_by_topic_v3_and_below
     return (result.partition_error_code for topic in topics for result in topic.results_by_partition)
 
 
-def _codes_of_whole_request(response: Any) -> Iterable[int]:
+def _codes_of_whole_request(response: AddPartitionsToTxnResponse) -> Iterable[int]:
     codes = set(_add_partitions_codes(response))
     return () if codes & _OF_ONE_PARTITION else codes
 
 
-def _offset_commit_codes(response: Any) -> Iterable[int]:
+def _offset_commit_codes(response: TxnOffsetCommitResponse) -> Iterable[int]:
     return (result.error_code for topic in response.topics for result in topic.partitions)

@@ -4,7 +4,7 @@ Theory of operation
 -------------------
 A message is a class whose body is its field table: one line per field with its wire type and the versions that have it.
 
-    class ListOffsetsRequest(Message, api_key=2, versions="1-11", flexible="6+"):
+    class ListOffsetsRequest(RequestMessage["ListOffsetsResponse"], api_key=2, versions="1-11", flexible="6+"):
         replica_id: int = field(INT32, "0+", default=-1)
         topics: list[ListOffsetsTopic] = field(array(ListOffsetsTopic), "0+")
 
@@ -24,7 +24,7 @@ names only the fields that differ.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, NamedTuple, Self, TypeVar
 
 from logctl.wire.field_table import NEW_LIST, NEW_STRUCT, UNSET, Array, Field, Fixed, Sized, StructType, Type
 from logctl.wire.primitives import ZERO_UUID, Buffer
@@ -193,3 +193,13 @@ class Message(Struct):
     def encode_parts(self, version: int) -> Sequence[Any]:
         """The message as a list of parts in order; `bytes` and `records` values are passed through as they are."""
         return self.writer(version)(self)
+
+
+ResponseT = TypeVar("ResponseT", bound=Message, covariant=True)
+
+
+class RequestMessage(Message, Generic[ResponseT]):
+    """A message that a broker answers. The type argument gives mypy the class of the response."""
+
+    def __class_getitem__(cls, response: object) -> type[Self]:
+        return cls  # a generic alias would compile the response's name at each import

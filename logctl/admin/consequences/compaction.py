@@ -41,7 +41,7 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
     metadata = cluster.refresh(session.deadline, topics[:_TOPICS_ASSESSED])
     described, _ = topic_configs(cluster, topics[:_TOPICS_ASSESSED], session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE])
     for topic in metadata.topics:
-        present = {entry.name: entry.value for entry in described.get(topic.name, ())}
+        present = {entry.name: entry.value for entry in described.get(topic.name, ()) if entry.value is not None}
         settings = present | {name: value for name, value in changed.get(topic.name, {}).items() if value is not None}
         if not present or "compact" not in settings.get(_POLICY, ""):
             continue

@@ -56,7 +56,7 @@ def of_departures(plan: Plan, session: Session) -> Iterator[Consequence]:
         return
     broker = Entity("broker", str(staying[0]))
     configs = describe_each(session.cluster, [broker], session.deadline, [_DEFAULT_FACTOR]).answers.get(broker, ())
-    factor = next((int(config.value) for config in configs if (config.value or "").isdecimal()), None)
+    factor = next((int(config.value) for config in configs if config.value and config.value.isdecimal()), None)
     message = f"the cluster is left with {counted(len(staying), 'running broker')} ({listed(staying, 10)})"
     if factor is not None and factor > len(staying):
         message += f": with {_DEFAULT_FACTOR}={factor}, a new topic is refused unless it asks for fewer replicas"

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -20,6 +20,9 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.tier.names import PLUGIN_FEATURE_LEVELS
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.api_versions import ApiVersionsResponse
 
 METADATA_VERSION: Final = "metadata.version"
 
@@ -141,7 +144,7 @@ def list_features(cluster: Cluster, deadline: Deadline) -> Features:
     return Features(found, epoch if epoch >= 0 else None, failures, metadata.cluster_id)
 
 
-def supported_by(answer: Any) -> dict[str, tuple[int, int]]:
+def supported_by(answer: ApiVersionsResponse) -> dict[str, tuple[int, int]]:
     """Feature -> the levels a broker can run, of its ApiVersions answer."""
     return {one.name: (one.min_version, one.max_version) for one in answer.supported_features}
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, State
 from logctl.admin.contexts.session import Session
@@ -24,6 +24,9 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.api_versions import ApiVersionsResponse
 
 
 class ClusterNode(NamedTuple):
@@ -67,7 +70,7 @@ class Nodes(NamedTuple):
 def list_nodes(cluster: Cluster, deadline: Deadline, *, brief: bool = False) -> Nodes:
     """Every node that the cluster reports. What it does not offer is None; what failed is in `failures`. `brief`:
     without features, builds, replicas and log directories, which are most of the work."""
-    gathered = Gathered({}, {})
+    gathered: Gathered[int, ApiVersionsResponse] = Gathered({}, {})
     if not brief:
         cluster.refresh(deadline)
         gathered = ask_each(cluster, deadline)

@@ -90,7 +90,7 @@ def _stages_of_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, str]:
     brokers = [Entity("broker", str(node_id)) for node_id in cluster.brokers]
     stages = {}
     for entity, configs in describe_each(cluster, brokers, deadline, [_MODE, _KEYSTORE]).answers.items():
-        values = {config.name: config.value for config in configs}
+        values = {config.name: config.value or "" for config in configs}
         if _MODE not in values:
             raise UsageError(
                 f"broker {entity.name} has no setting {_MODE}",

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from threading import Lock
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
@@ -29,6 +29,9 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire.errors import WireError
 from logctl.wire.records import BatchHeader, Record, check_batch, unchecked_records
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 _FIRST_BYTES: Final = 64 << 10
 _MOST_BYTES: Final = 16 << 20
@@ -164,7 +167,7 @@ def _round(
     return trouble
 
 
-def _read(one: _Open, answer: Any) -> None:
+def _read(one: _Open, answer: PartitionData) -> None:
     before = one.reached
     stable = answer.last_stable_offset if answer.last_stable_offset >= 0 else answer.high_watermark
     for batch, header, is_read in batches_read(answer, check_batch):

@@ -28,8 +28,13 @@ def describe_acls(cluster: Cluster, subject: str, deadline: Deadline) -> list[Ac
     response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
     return refusal_in(response, subject) or [
         AccessControlEntry(
-            *(resource.resource_type, resource.resource_name, resource.pattern_type),
-            *(acl.principal, acl.host, acl.operation, acl.permission_type),
+            resource.resource_type,
+            resource.resource_name,
+            resource.pattern_type,
+            acl.principal,
+            acl.host,
+            acl.operation,
+            acl.permission_type,
         )
         for resource in response.resources
         for acl in resource.acls
@@ -65,8 +70,8 @@ def delete_acls(
         request = DeleteAclsRequest([DeleteAclsFilter(*acl) for acl in acls])
         results = cluster.ask(request, deadline, item_codes("filter_results") if retry else top_level).filter_results
         for acl, result in zip(acls, results, strict=True):
-            refusals = (refusal_in(part, subjects[acl]) for part in (result, *result.matching_acls))
-            yield next(filter(None, refusals), None)
+            refusals = (refusal_in(part, subjects[acl]) for part in result.matching_acls)
+            yield refusal_in(result, subjects[acl]) or next(filter(None, refusals), None)
 
 
 def _parts(acls: list[AccessControlEntry]) -> Iterator[list[AccessControlEntry]]:

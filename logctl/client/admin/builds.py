@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
@@ -13,6 +13,9 @@ from logctl.common.build import Build
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_build import DescribeBuildResponse
 
 _BEFORE_BUILDS: Final = Build("0.1.0")
 """Every release without DescribeBuild has this version."""
@@ -30,7 +33,7 @@ class NodeBuild(NamedTuple):
         return "not logctl" if self.build is None else str(self.build)
 
 
-def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -> Gathered:
+def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -> Gathered[int, NodeBuild]:
     """The NodeBuild of each node, by id; `missing` has the reason for each other node.
 
     An id that is no live broker is taken for a separate controller, which is asked through one of the named
@@ -69,7 +72,7 @@ def nodes_by_build(builds: Mapping[int, NodeBuild]) -> dict[Build, list[int]]:
     return nodes
 
 
-def _reported(node_id: int, response: Any) -> NodeBuild | LogctlError:
+def _reported(node_id: int, response: DescribeBuildResponse) -> NodeBuild | LogctlError:
     if response.error_code == errors.UNSUPPORTED_VERSION:
         return _not_reported(node_id)
     if response.error_code:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from collections.abc import Iterable, KeysView, Mapping
+from typing import TYPE_CHECKING, Final
 
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
@@ -15,10 +15,15 @@ from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
 
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_cluster import DescribeClusterResponse
+
 _UPGRADE: Final = 1
 
 
-def _describe(cluster: Cluster, deadline: Deadline, *, fenced: bool = False, operations: bool = False) -> Any:
+def _describe(
+    cluster: Cluster, deadline: Deadline, *, fenced: bool = False, operations: bool = False
+) -> DescribeClusterResponse:
     from logctl.wire.messages.describe_cluster import DescribeClusterRequest
 
     request = DescribeClusterRequest(include_cluster_authorized_operations=operations, include_fenced_brokers=fenced)
@@ -43,7 +48,7 @@ def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBro
 
 def cluster_operations(cluster: Cluster, deadline: Deadline) -> int:
     """A bit for each operation that the user may do on the cluster; negative if they are not reported."""
-    return int(_describe(cluster, deadline, operations=True).cluster_authorized_operations)
+    return _describe(cluster, deadline, operations=True).cluster_authorized_operations
 
 
 def topic_operations(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, int]:
@@ -51,16 +56,21 @@ def topic_operations(cluster: Cluster, names: Iterable[str], deadline: Deadline)
     return {
         topic.name: 0 if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED else topic.topic_authorized_operations
         for topic in cluster.ask(metadata_request(names, operations=True), deadline).topics
+        if topic.name is not None
     }
 
 
 def denied_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> set[str]:
     """Those of the topics that the user may not describe."""
     topics = cluster.ask(metadata_request(names), deadline).topics
-    return {topic.name for topic in topics if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED}
+    return {
+        topic.name
+        for topic in topics
+        if topic.name is not None and topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED
+    }
 
 
-def probe_brokers(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered:
+def probe_brokers(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered[int, KeysView[int]]:
     """Send each broker a cheap request. By broker: the ids of the brokers that its metadata lists."""
     responses, missing = cluster.scatter(dict.fromkeys(brokers, metadata_request()), deadline)
     return Gathered({node: metadata_from(response).brokers.keys() for node, response in responses.items()}, missing)

@@ -6,8 +6,8 @@ of any broker in one request.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
@@ -19,7 +19,19 @@ from logctl.client.validation import may_validate
 from logctl.common.amounts import in_unit_of
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
-from logctl.wire.schema import Message
+from logctl.wire.schema import RequestMessage, ResponseT
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.create_topics import CreatableTopicConfigs
+    from logctl.wire.messages.describe_configs import (
+        DescribeConfigsRequest,
+        DescribeConfigsResourceResult,
+        DescribeConfigsResult,
+    )
+    from logctl.wire.messages.incremental_alter_configs import (
+        IncrementalAlterConfigsRequest,
+        IncrementalAlterConfigsResponse,
+    )
 
 HIDDEN: Final = "(not shown)"
 """Shown in place of a secret value."""
@@ -150,13 +162,12 @@ def describe_settings(
     found = describe_each(cluster, (entity,), deadline, names)
     for error in found.missing.values():
         raise error
-    configs: list[Config] = found.answers[entity]
-    return configs
+    return found.answers[entity]
 
 
 def describe_each(
     cluster: Cluster, entities: Iterable[Entity], deadline: Deadline, names: Iterable[str] | None = None
-) -> Gathered:
+) -> Gathered[Entity, list[Any]]:
     """By entity: its settings (list of Config, by name), or why they could not be had."""
     wanted = None if names is None else list(names)
     chosen = list(dict.fromkeys(entities))
@@ -164,7 +175,7 @@ def describe_each(
         return Gathered({}, {})
     need(cluster, "DescribeConfigs", deadline)
     gathered = _ask_owners(cluster, chosen, lambda owned: _describe_request(owned, wanted, detailed=True), deadline)
-    found: dict[Any, list[Config]] = {}
+    found: dict[Entity, list[Config]] = {}
     missing = dict(gathered.missing)
     by_resource = {entity.resource: entity for entity in chosen}
     for response in {id(one): one for one in gathered.answers.values()}.values():
@@ -181,12 +192,12 @@ def describe_each(
 
 def topic_configs(
     cluster: Cluster, topics: Iterable[str], deadline: Deadline, names: list[str] | None = None
-) -> tuple[dict[str, list[Any]], dict[str, LogctlError]]:
+) -> tuple[dict[str, list[DescribeConfigsResourceResult]], dict[str, LogctlError]]:
     """By topic: the entries of the DescribeConfigs response, and the refusals. A deleted topic is in neither.
 
     Cheaper than `describe_each` for many topics: no synonyms, no documentation, and no conversion to `Config`.
     """
-    entries: dict[str, list[Any]] = {}
+    entries: dict[str, list[DescribeConfigsResourceResult]] = {}
     failures: dict[str, LogctlError] = {}
     entities = [Entity("topic", topic) for topic in topics]
     if not entities:
@@ -209,7 +220,7 @@ def group_values(cluster: Cluster, groups: Collection[str], name: str, deadline:
     return {result.resource_name: entry.value for result in results for entry in result.configs if entry.value}
 
 
-def topic_overrides(entries: Iterable[Any]) -> dict[str, str]:
+def topic_overrides(entries: Iterable[DescribeConfigsResourceResult | CreatableTopicConfigs]) -> dict[str, str]:
     """The values that are set on the topic itself, among its entries from `topic_configs`."""
     return {entry.name: entry.value or "" for entry in entries if entry.config_source == _SET_ON["topic"]}
 
@@ -226,7 +237,7 @@ def topic_settings(
     return results
 
 
-def settings_from(entries: Sequence[Any]) -> TopicSettings:
+def settings_from(entries: Sequence[DescribeConfigsResourceResult | CreatableTopicConfigs]) -> TopicSettings:
     values = {entry.name: entry.value for entry in entries if entry.value is not None}
     return TopicSettings(values, set(topic_overrides(entries)), {entry.name for entry in entries if entry.read_only})
 
@@ -245,14 +256,14 @@ def topic_chunks(partitions_by_topic: Mapping[str, int]) -> Iterator[list[str]]:
         yield names
 
 
-def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, detailed: bool) -> Message:
+def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, detailed: bool) -> DescribeConfigsRequest:
     from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 
     resources = [DescribeConfigsResource(*entity.resource, names) for entity in entities]
     return DescribeConfigsRequest(resources=resources, include_synonyms=detailed, include_documentation=detailed)
 
 
-def _refusal(entity: Entity, result: Any) -> LogctlError | None:
+def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | None:
     if result.error_code == errors.NONE:
         return None
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
@@ -263,7 +274,12 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
     return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message, name=entity.name)
 
 
-def _ask_owners(cluster: Cluster, entities: Collection[Entity], request: Any, deadline: Deadline) -> Gathered:
+def _ask_owners(
+    cluster: Cluster,
+    entities: Collection[Entity],
+    request: Callable[[list[Entity]], RequestMessage[ResponseT]],
+    deadline: Deadline,
+) -> Gathered[Entity, ResponseT]:
     """By entity: the response that describes it (shared by those of one request), or why there is none.
 
     `request` makes the message for a list of entities. Entities that any broker can describe share one request; its
@@ -291,7 +307,7 @@ def _ask_owners(cluster: Cluster, entities: Collection[Entity], request: Any, de
     return Gathered(answers, missing)
 
 
-def _config(entity: Entity, entry: Any) -> Config:
+def _config(entity: Entity, entry: DescribeConfigsResourceResult) -> Config:
     return Config(
         name=entry.name,
         value=entry.value,
@@ -343,17 +359,18 @@ def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
 
 def alter_configs(
     cluster: Cluster, changes: Mapping[Entity, Alterations], deadline: Deadline, *, validate_only: bool = False
-) -> Gathered:
+) -> Gathered[Entity, LogctlError | None]:
     """Change settings (KIP-339). By entity: the refusal or None, or why its broker gave no response."""
     need(cluster, "IncrementalAlterConfigs", deadline)
     is_topic_config = all(entity.kind == "topic" for entity in changes)
     if validate_only and not may_validate(cluster, deadline, is_topic_config=is_topic_config):
         return Gathered(dict.fromkeys(changes), {})
     gathered = _ask_owners(cluster, changes, lambda owned: _alter_request(owned, changes, validate_only), deadline)
-    return gathered._replace(answers={entity: _altered(entity, reply) for entity, reply in gathered.answers.items()})
+    outcomes = {entity: _altered(entity, response) for entity, response in gathered.answers.items()}
+    return Gathered(outcomes, gathered.missing)
 
 
-def _altered(entity: Entity, response: Any) -> LogctlError | None:
+def _altered(entity: Entity, response: IncrementalAlterConfigsResponse) -> LogctlError | None:
     result = next(each for each in response.responses if (each.resource_type, each.resource_name) == entity.resource)
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         return unknown_topics([entity.name], ())
@@ -381,7 +398,9 @@ def set_topic_configs(
     return failures
 
 
-def _alter_request(entities: Iterable[Entity], changes: Mapping[Entity, Alterations], validate_only: bool) -> Message:
+def _alter_request(
+    entities: Iterable[Entity], changes: Mapping[Entity, Alterations], validate_only: bool
+) -> IncrementalAlterConfigsRequest:
     from logctl.wire.messages import incremental_alter_configs as wire
 
     resources = []

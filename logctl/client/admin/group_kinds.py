@@ -8,17 +8,25 @@ exist, so a name without a type is requested in the order of `KINDS` until it is
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.coordinators import GroupResult
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker
 from logctl.wire import errors
 from logctl.wire.primitives import MalformedMessage
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, RequestMessage
+
+if TYPE_CHECKING:
+    from logctl.wire.messages import (
+        consumer_group_describe,
+        describe_groups,
+        share_group_describe,
+        streams_group_describe,
+    )
 
 CLASSIC: Final = "classic"
 CONSUMER: Final = "consumer"
@@ -79,7 +87,7 @@ class Group(NamedTuple):
     members: tuple[Member, ...]
     epoch: int | None = None
     assignment_epoch: int | None = None
-    subtopologies: tuple[Any, ...] = ()
+    subtopologies: tuple[streams_group_describe.Subtopology, ...] = ()
     topology_epoch: int = 0
 
     @property
@@ -97,29 +105,29 @@ class GroupKind(NamedTuple):
 
     name: str
     api: str
-    request: Callable[[list[str]], Message]
-    read: Callable[[Message, Any], Iterable[GroupResult]]
+    request: Callable[[list[str]], RequestMessage[Message]]
+    read: Callable[[Sequence[str], Any], Iterable[GroupResult]]
 
 
-def _consumer_request(names: list[str]) -> Any:
+def _consumer_request(names: list[str]) -> consumer_group_describe.ConsumerGroupDescribeRequest:
     from logctl.wire.messages.consumer_group_describe import ConsumerGroupDescribeRequest
 
     return ConsumerGroupDescribeRequest(group_ids=names)
 
 
-def describe_classic_request(names: list[str], with_operations: bool = False) -> Any:
+def describe_classic_request(names: list[str], with_operations: bool = False) -> describe_groups.DescribeGroupsRequest:
     from logctl.wire.messages.describe_groups import DescribeGroupsRequest
 
     return DescribeGroupsRequest(groups=names, include_authorized_operations=with_operations)
 
 
-def _share_request(names: list[str]) -> Any:
+def _share_request(names: list[str]) -> share_group_describe.ShareGroupDescribeRequest:
     from logctl.wire.messages.share_group_describe import ShareGroupDescribeRequest
 
     return ShareGroupDescribeRequest(group_ids=names)
 
 
-def _streams_request(names: list[str]) -> Any:
+def _streams_request(names: list[str]) -> streams_group_describe.StreamsGroupDescribeRequest:
     from logctl.wire.messages.streams_group_describe import StreamsGroupDescribeRequest
 
     return StreamsGroupDescribeRequest(group_ids=names)
@@ -128,7 +136,7 @@ def _streams_request(names: list[str]) -> Any:
 # -- the new protocol --------------------------------------------------------------------------------------------------
 
 
-def _consumer_group(group: Any) -> Group:
+def _consumer_group(group: consumer_group_describe.DescribedGroup) -> Group:
     members = tuple(_consumer_member(member) for member in group.members)
     return Group(
         group.group_id, CONSUMER, group.group_state, _CONSUMERS, group.assignor_name, NOWHERE, members,
@@ -136,7 +144,7 @@ def _consumer_group(group: Any) -> Group:
     )  # fmt: skip
 
 
-def _consumer_member(member: Any) -> Member:
+def _consumer_member(member: consumer_group_describe.Member) -> Member:
     regex = member.subscribed_topic_regex
     return Member(
         member.member_id,
@@ -151,14 +159,16 @@ def _consumer_member(member: Any) -> Member:
     )
 
 
-def _assignment(assignment: Any) -> Assignment:
+def _assignment(assignment: consumer_group_describe.Assignment) -> Assignment:
     return {entry.topic_name: tuple(sorted(entry.partitions)) for entry in assignment.topic_partitions}
 
 
 # -- the classic protocol ----------------------------------------------------------------------------------------------
 
 
-def _read_classic_groups(request: Any, response: Any) -> Iterable[GroupResult]:
+def _read_classic_groups(
+    names: Sequence[str], response: describe_groups.DescribeGroupsResponse
+) -> Iterable[GroupResult]:
     """Before version 6 a group that does not exist is described as dead."""
     for group in response.groups:
         dead = group.error_code == errors.NONE and group.group_state == "Dead" and not group.members
@@ -166,13 +176,13 @@ def _read_classic_groups(request: Any, response: Any) -> Iterable[GroupResult]:
         yield GroupResult(group.group_id, code, group.error_message, classic_group(group))
 
 
-def classic_group(group: Any) -> Group:
+def classic_group(group: describe_groups.DescribedGroup) -> Group:
     members = tuple(_classic_member(member, group.protocol_type) for member in group.members)
     state, kind = group.group_state, group.protocol_type
     return Group(group.group_id, CLASSIC, state, kind, group.protocol_data, NOWHERE, members)
 
 
-def _classic_member(member: Any, protocol_type: str) -> Member:
+def _classic_member(member: describe_groups.DescribedGroupMember, protocol_type: str) -> Member:
     held = _read_assignment(bytes(member.member_assignment)) if protocol_type == _CONSUMERS else None
     return Member(member.member_id, member.group_instance_id, member.client_id, member.client_host, held, entry=member)
 
@@ -223,7 +233,7 @@ def _read_assignment(data: bytes) -> Assignment | None:
 # -- share groups ------------------------------------------------------------------------------------------------------
 
 
-def _share_group(group: Any) -> Group:
+def _share_group(group: share_group_describe.DescribedGroup) -> Group:
     members = tuple(
         Member(
             member.member_id, None, member.client_id, member.client_host, _assignment(member.assignment), None,
@@ -240,7 +250,7 @@ def _share_group(group: Any) -> Group:
 # -- streams groups ----------------------------------------------------------------------------------------------------
 
 
-def _streams_group(group: Any) -> Group:
+def _streams_group(group: streams_group_describe.DescribedGroup) -> Group:
     sources = {}
     subtopologies = tuple((group.topology.subtopologies if group.topology is not None else None) or ())
     for part in subtopologies:
@@ -253,7 +263,7 @@ def _streams_group(group: Any) -> Group:
     )  # fmt: skip
 
 
-def _streams_member(member: Any, sources: Mapping[str, tuple[str, ...]]) -> Member:
+def _streams_member(member: streams_group_describe.Member, sources: Mapping[str, tuple[str, ...]]) -> Member:
     subscribed = sorted({topic for topics in sources.values() for topic in topics})
     return Member(
         member.member_id,
@@ -269,7 +279,7 @@ def _streams_member(member: Any, sources: Mapping[str, tuple[str, ...]]) -> Memb
     )
 
 
-def _tasks(assignment: Any, sources: Mapping[str, tuple[str, ...]]) -> Assignment:
+def _tasks(assignment: streams_group_describe.Assignment, sources: Mapping[str, tuple[str, ...]]) -> Assignment:
     """Active task N of a subtopology reads partition N of each of its topics; a topic may have fewer."""
     held: dict[str, set[int]] = {}
     for task in assignment.active_tasks:
@@ -278,7 +288,7 @@ def _tasks(assignment: Any, sources: Mapping[str, tuple[str, ...]]) -> Assignmen
     return {topic: tuple(sorted(numbers)) for topic, numbers in held.items()}
 
 
-def _read(convert: Callable[[Any], Group], request: Message, response: Any) -> Iterable[GroupResult]:
+def _read(convert: Callable[[Any], Group], names: Sequence[str], response: Any) -> Iterable[GroupResult]:
     for group in response.groups:
         yield GroupResult(group.group_id, group.error_code, group.error_message, convert(group))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.admin.group_kinds import (
     CLASSIC,
@@ -23,7 +23,12 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, RequestMessage
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.delete_groups import DeleteGroupsResponse
+    from logctl.wire.messages.describe_groups import DescribeGroupsResponse
+    from logctl.wire.messages.list_groups import ListedGroup
 
 _NOT_OF_THIS_KIND: Final = (errors.GROUP_ID_NOT_FOUND, errors.UNSUPPORTED_VERSION)
 """The second is the error of a cluster without the feature for this type of groups: it has no such groups."""
@@ -58,19 +63,19 @@ class ListedGroups(NamedTuple):
     error_code: int
 
 
-def list_broker_groups(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered:
+def list_broker_groups(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered[int, ListedGroups]:
     """The `ListedGroups` of each broker that answers."""
     from logctl.wire.messages.list_groups import ListGroupsRequest
 
     gathered = cluster.scatter(dict.fromkeys(brokers, ListGroupsRequest()), deadline)
-    for node_id, response in gathered.answers.items():
-        gathered.answers[node_id] = ListedGroups(
-            [_listed(entry, node_id) for entry in response.groups], response.error_code
-        )
-    return gathered
+    groups = {
+        node_id: ListedGroups([_listed(entry, node_id) for entry in response.groups], response.error_code)
+        for node_id, response in gathered.answers.items()
+    }
+    return Gathered(groups, gathered.missing)
 
 
-def _listed(entry: Any, node_id: int) -> GroupOverview:
+def _listed(entry: ListedGroup, node_id: int) -> GroupOverview:
     kind = entry.group_type or "classic"  # brokers that report no type (before 3.8) have no other
     return GroupOverview(entry.group_id, kind, entry.group_state, entry.protocol_type, node_id)
 
@@ -111,7 +116,7 @@ def describe_classic(
 ) -> CoordinatorAnswers:
     """The `Group` of each name, by DescribeGroups alone. Old brokers describe an unknown group as dead."""
 
-    def read(_: Message, response: Any) -> Iterable[GroupResult]:
+    def read(_: Sequence[str], response: DescribeGroupsResponse) -> Iterable[GroupResult]:
         return (GroupResult(group.group_id, group.error_code, None, classic_group(group)) for group in response.groups)
 
     return coordinators.ask(groups, describe_classic_request, read, deadline, final=final)
@@ -135,7 +140,7 @@ def delete_group(coordinators: Coordinators, group: str, deadline: Deadline) -> 
     """Returns the refusal; a group that does not exist is no error. Raises DeadlineExceeded for an unknown outcome."""
     from logctl.wire.messages.delete_groups import DeleteGroupsRequest
 
-    def read(_: Message, response: Any) -> Iterable[GroupResult]:
+    def read(_: Sequence[str], response: DeleteGroupsResponse) -> Iterable[GroupResult]:
         return (GroupResult(result.group_id, result.error_code, None, True) for result in response.results)
 
     final = errors.GROUP_ID_NOT_FOUND, errors.NON_EMPTY_GROUP
@@ -159,7 +164,7 @@ def remove_member(
 ) -> LogctlError | None:
     """Returns the refusal; a member that is gone is no error. Raises DeadlineExceeded for an unknown outcome."""
 
-    def read(_: Message, response: Any) -> Iterable[GroupResult]:
+    def read(_: Sequence[str], response: Message) -> Iterable[GroupResult]:
         yield GroupResult(group, leave_code(response), getattr(response, "error_message", None), True)
 
     request = leave_request(kind, group, member, instance)
@@ -174,7 +179,7 @@ def leave_code(response: Any) -> int:
     return next(filter(None, codes), errors.NONE)
 
 
-def leave_request(kind: str, group: str, member: str, instance: str | None) -> Any:
+def leave_request(kind: str, group: str, member: str, instance: str | None) -> RequestMessage[Message]:
     """The request with which a member leaves."""
     if kind == CLASSIC:
         from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import chain
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
@@ -16,6 +16,9 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_log_dirs import DescribeLogDirsResult
 
 _GONE: Final = "start the fenced broker, or remove it permanently with `logctl node decommission`"
 
@@ -131,7 +134,7 @@ def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]
 
 def log_dirs_by_broker(
     cluster: Cluster, topics_by_broker: Mapping[int, Mapping[str, Iterable[int]] | None], deadline: Deadline
-) -> Gathered:
+) -> Gathered[int, tuple[BrokerLogDir, ...]]:
     """By broker: its directories with the replicas of these partitions (all with None), or why there are none."""
     from logctl.wire.messages.describe_log_dirs import DescribableLogDirTopic, DescribeLogDirsRequest
 
@@ -152,14 +155,14 @@ def log_dirs_by_broker(
     return Gathered(answers, missing)
 
 
-def _sorted_out(gathered: Gathered) -> tuple[list[BrokerLogDir], dict[str, LogctlError]]:
+def _sorted_out(gathered: Gathered[int, tuple[BrokerLogDir, ...]]) -> tuple[list[BrokerLogDir], dict[str, LogctlError]]:
     log_dirs = sorted(chain(*gathered.answers.values()), key=lambda log_dir: (log_dir.broker, log_dir.path))
     failures: dict[str, LogctlError] = {f"broker {node}": error for node, error in gathered.missing.items()}
     failures.update((f"broker {each.broker} {each.path}", each.failure) for each in log_dirs if each.failure)
     return log_dirs, failures
 
 
-def _log_dir(broker: int, result: Any) -> BrokerLogDir:
+def _log_dir(broker: int, result: DescribeLogDirsResult) -> BrokerLogDir:
     """A directory from a DescribeLogDirsResult."""
     failure = None
     if result.error_code != errors.NONE:

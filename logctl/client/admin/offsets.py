@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.admin.groups import certain, leave_code, leave_request
@@ -15,7 +15,14 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, RequestMessage
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_share_group_offsets import (
+        DescribeShareGroupOffsetsRequest,
+        DescribeShareGroupOffsetsResponse,
+    )
+    from logctl.wire.messages.offset_fetch import OffsetFetchRequest, OffsetFetchResponse
 
 _GROUPS_AT_ONCE: Final = 500
 _FIRST_FETCH_OF_MANY: Final = 8
@@ -84,7 +91,7 @@ def stable_offsets(
     """A group's offsets in these partitions, whose topics must be in the cluster's metadata. Raises the refusal, also
     while an open transaction has sent one of the offsets."""
 
-    def read(_: Message, response: Any) -> Iterator[GroupResult]:
+    def read(_: Sequence[str], response: OffsetFetchResponse) -> Iterator[GroupResult]:
         result = response.groups[0] if response.groups else response
         yield GroupResult(group, worst_code(result), None, result.topics)
 
@@ -132,7 +139,7 @@ def _fetch_request(
     topic_ids: Mapping[str, bytes],
     *,
     stable: bool = False,
-) -> Message:
+) -> OffsetFetchRequest:
     """The request for the offsets of each group's `partitions`, or without any for all offsets. It has the
     fields of all versions: up to version 7 a request is about one group."""
     from logctl.wire.messages import offset_fetch as wire
@@ -148,9 +155,9 @@ def _fetch_request(
     return request
 
 
-def _fetch_results(request: Any, response: Any) -> Iterator[GroupResult]:
+def _fetch_results(groups: Sequence[str], response: OffsetFetchResponse) -> Iterator[GroupResult]:
     if not response.groups:
-        yield GroupResult(request.group_id, response.error_code, None, response.topics)
+        yield GroupResult(groups[0], response.error_code, None, response.topics)
     for group in response.groups:
         yield GroupResult(group.group_id, group.error_code, None, group.topics)
 
@@ -170,7 +177,7 @@ def fetch_start_offsets(
         failures.update((f"group {group}", lacking("DescribeShareGroupOffsets")) for group in groups)
         return {}
 
-    def read(_: Message, response: Any) -> Iterator[GroupResult]:
+    def read(_: Sequence[str], response: DescribeShareGroupOffsetsResponse) -> Iterator[GroupResult]:
         for group in response.groups:
             entries = [(topic.topic_name, entry) for topic in group.topics for entry in topic.partitions]
             codes = (entry.error_code for _, entry in entries if entry.error_code not in _TOPIC_IS_GONE)
@@ -185,7 +192,7 @@ def fetch_start_offsets(
     return in_parts(groups, lambda part: coordinators.ask(part, _starts_request, read, deadline), failures).found
 
 
-def _starts_request(groups: list[str]) -> Message:
+def _starts_request(groups: list[str]) -> DescribeShareGroupOffsetsRequest:
     from logctl.wire.messages import describe_share_group_offsets as wire
 
     return wire.DescribeShareGroupOffsetsRequest(
@@ -193,7 +200,7 @@ def _starts_request(groups: list[str]) -> Message:
     )
 
 
-def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
+def _read_starts(groups: Sequence[str], response: DescribeShareGroupOffsetsResponse) -> Iterable[GroupResult]:
     for group in response.groups:
         topics = {}
         for topic in group.topics:
@@ -217,7 +224,7 @@ def commit_offsets(
     if offsets:  # requests name topics by id, and the ids may not have been read over this connection
         cluster.refresh(deadline, sorted({topic for wanted in offsets.values() for topic, _ in wanted}))
 
-    def request(groups: list[str]) -> Any:
+    def request(groups: list[str]) -> RequestMessage[Message]:
         wanted = offsets[groups[0]]
         numbers = {place: found.offset for place, found in wanted.items()}
         if groups[0] in shares:
@@ -228,8 +235,8 @@ def commit_offsets(
                 entry.committed_metadata = wanted[topic.name, entry.partition_index].metadata
         return made
 
-    def results(request: Any, response: Any) -> list[GroupResult]:
-        return [GroupResult(request.group_id, worst_code(response), None, None)]
+    def results(groups: Sequence[str], response: Message) -> list[GroupResult]:
+        return [GroupResult(groups[0], worst_code(response), None, None)]
 
     coordinators = known or Coordinators(cluster)
     ask = partial(
@@ -258,7 +265,9 @@ def alter_offsets(
     return _change(coordinators, group, _alter_request(coordinators.cluster, group, kind, offsets), deadline)
 
 
-def _alter_request(cluster: Cluster, group: str, kind: str | None, offsets: Mapping[TopicPartition, int]) -> Any:
+def _alter_request(
+    cluster: Cluster, group: str, kind: str | None, offsets: Mapping[TopicPartition, int]
+) -> RequestMessage[Message]:
     if kind != SHARE:
         return commit_request(cluster, group, offsets)
     from logctl.wire.messages import alter_share_group_offsets as wire
@@ -289,10 +298,12 @@ def delete_offsets(
     return _change(coordinators, group, wire.OffsetDeleteRequest(group, topics), deadline)
 
 
-def _change(coordinators: Coordinators, group: str, request: Any, deadline: Deadline) -> LogctlError | None:
+def _change(
+    coordinators: Coordinators, group: str, request: RequestMessage[Message], deadline: Deadline
+) -> LogctlError | None:
     """Send a request that is answered by topic and partition."""
 
-    def read(_: Any, response: Any) -> Iterable[GroupResult]:
+    def read(_: Sequence[str], response: Message) -> Iterable[GroupResult]:
         yield GroupResult(group, worst_code(response), getattr(response, "error_message", None), response)
 
     answers = coordinators.ask([group], lambda names: request, read, deadline, final=tuple(errors.ERRORS))

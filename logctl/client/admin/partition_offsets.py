@@ -18,7 +18,7 @@ from __future__ import annotations
 from array import array
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
@@ -29,6 +29,9 @@ from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.schema import Message
 from logctl.wire.special_timestamps import EARLIEST, LATEST
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.list_offsets import ListOffsetsRequest, ListOffsetsResponse
 
 _UNKNOWN: Final = -1
 _REMOTE_TIMEOUT_MS: Final = 30_000
@@ -145,8 +148,8 @@ def _round(
 
 
 def _answers(
-    cluster: Cluster, requests: Mapping[tuple[int, str], tuple[Address, Message]], deadline: Deadline
-) -> Iterator[tuple[tuple[int, str], Any]]:
+    cluster: Cluster, requests: Mapping[tuple[int, str], tuple[Address, ListOffsetsRequest]], deadline: Deadline
+) -> Iterator[tuple[tuple[int, str], ListOffsetsResponse | LogctlError]]:
     """Each response as soon as it is there, so that none is kept longer than it takes to read it."""
     client = cluster.client
     calls = {name: client.submit(address, request) for name, (address, request) in requests.items()}
@@ -155,7 +158,7 @@ def _answers(
         for name in [name for name, call in calls.items() if call.done or deadline.expired]:
             call = calls.pop(name)
             try:
-                answer = client.finish(call, deadline)
+                answer: ListOffsetsResponse | LogctlError = client.finish(call, deadline)
             except LogctlError as error:
                 answer = error
             del call
@@ -181,7 +184,7 @@ def _requests(cluster: Cluster, partitions: Mapping[str, list[int]]) -> _EdgeReq
     return found
 
 
-def _request(topics: Mapping[str, list[int]], what: str) -> Message:
+def _request(topics: Mapping[str, list[int]], what: str) -> ListOffsetsRequest:
     from logctl.wire.messages.list_offsets import ListOffsetsPartition
 
     timestamp, committed = _ASKED[what]
@@ -195,7 +198,10 @@ def _request(topics: Mapping[str, list[int]], what: str) -> Message:
 
 
 def _take(
-    response: Any, kept: OffsetsByPartition, again: dict[tuple[str, int], LogctlError], failures: dict[str, LogctlError]
+    response: ListOffsetsResponse,
+    kept: OffsetsByPartition,
+    again: dict[tuple[str, int], LogctlError],
+    failures: dict[str, LogctlError],
 ) -> None:
     for topic in response.topics:
         offsets = {entry.partition_index: entry.offset for entry in topic.partitions if not entry.error_code}
@@ -255,7 +261,9 @@ def spots_at(
     return spots
 
 
-def _take_spots(response: Any, spots: OffsetsAndTimestamps, trouble: dict[TopicPartition, LogctlError]) -> None:
+def _take_spots(
+    response: ListOffsetsResponse, spots: OffsetsAndTimestamps, trouble: dict[TopicPartition, LogctlError]
+) -> None:
     for topic in response.topics:
         for entry in topic.partitions:
             place = topic.name, entry.partition_index

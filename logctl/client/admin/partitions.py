@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered, Lost
@@ -12,7 +12,11 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, PartitionReassignment, refusal, refusal_in
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
-from logctl.wire.schema import Message
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.alter_partition_reassignments import ReassignablePartitionResponse
+    from logctl.wire.messages.delete_records import DeleteRecordsRequest, DeleteRecordsResponse
+    from logctl.wire.messages.elect_leaders import ElectLeadersResponse, PartitionResult
 
 PartitionOutcomes = dict[TopicPartition, LogctlError | None]
 _MOVED: Final = frozenset((errors.NOT_LEADER_OR_FOLLOWER, errors.LEADER_NOT_AVAILABLE, errors.REPLICA_NOT_AVAILABLE))
@@ -58,7 +62,9 @@ def alter_reassignments(
     return {key: _reassigned(key, results.get(key), cancels=ids is None) for key, ids in targets.items()}, ended
 
 
-def _reassigned(partition: TopicPartition, result: Any, *, cancels: bool) -> LogctlError | None:
+def _reassigned(
+    partition: TopicPartition, result: ReassignablePartitionResponse | None, *, cancels: bool
+) -> LogctlError | None:
     if result is None:
         return OperationFailed(f"the cluster reported no result for the reassignment request for {_text(partition)}")
     verb = "cancel the reassignment of" if cancels else "move"
@@ -82,13 +88,13 @@ def elect_leaders(
     }
 
 
-def _election_results(response: Any) -> dict[TopicPartition, Any]:
+def _election_results(response: ElectLeadersResponse) -> dict[TopicPartition, PartitionResult]:
     topics = response.replica_election_results
     return {(topic.topic, result.partition_id): result for topic in topics for result in topic.partition_result}
 
 
-def _election_codes(response: Any) -> list[int]:
-    return [result.error_code for result in (response, *_election_results(response).values())]
+def _election_codes(response: ElectLeadersResponse) -> list[int]:
+    return [response.error_code, *(result.error_code for result in _election_results(response).values())]
 
 
 def delete_records(cluster: Cluster, before: Mapping[TopicPartition, int], deadline: Deadline) -> PartitionOutcomes:
@@ -109,7 +115,9 @@ def delete_records(cluster: Cluster, before: Mapping[TopicPartition, int], deadl
         cluster.refresh(deadline, by_topic(pending))
 
 
-def _delete_request(led: list[TopicPartition], before: Mapping[TopicPartition, int], deadline: Deadline) -> Message:
+def _delete_request(
+    led: list[TopicPartition], before: Mapping[TopicPartition, int], deadline: Deadline
+) -> DeleteRecordsRequest:
     from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 
     topics = [
@@ -120,7 +128,9 @@ def _delete_request(led: list[TopicPartition], before: Mapping[TopicPartition, i
 
 
 def _take_deletions(
-    gathered: Gathered, grouped: Mapping[int, list[TopicPartition]], outcomes: PartitionOutcomes
+    gathered: Gathered[int, DeleteRecordsResponse],
+    grouped: Mapping[int, list[TopicPartition]],
+    outcomes: PartitionOutcomes,
 ) -> list[TopicPartition]:
     """Add the results to `outcomes`; returns the partitions that have moved to another leader."""
     moved: list[TopicPartition] = []

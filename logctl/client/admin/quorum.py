@@ -7,7 +7,7 @@ node can answer, so the request is repeated for some time.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
@@ -15,6 +15,9 @@ from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID, uuid_text
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_quorum import DescribeQuorumResponse, ReplicaState
 
 TOPIC: Final = "__cluster_metadata"
 
@@ -87,19 +90,19 @@ def describe_quorum(cluster: Cluster, deadline: Deadline) -> Quorum:
         backoff.pause(deadline)
 
 
-def _codes(response: Any) -> Iterable[int]:
+def _codes(response: DescribeQuorumResponse) -> Iterable[int]:
     yield response.error_code
     for topic in response.topics:
         for partition in topic.partitions:
             yield partition.error_code
 
 
-def _message(response: Any) -> str | None:
+def _message(response: DescribeQuorumResponse) -> str | None:
     inside = (partition.error_message for topic in response.topics for partition in topic.partitions)
     return response.error_message or next((message for message in inside if message), None)
 
 
-def quorum_from(response: Any) -> Quorum:
+def quorum_from(response: DescribeQuorumResponse) -> Quorum:
     """The quorum from a DescribeQuorumResponse without errors."""
     [partition] = response.topics[0].partitions
     leader = next((one for one in partition.current_voters if one.replica_id == partition.leader_id), None)
@@ -116,7 +119,7 @@ def quorum_from(response: Any) -> Quorum:
     )
 
 
-def _replica(one: Any, leader: Any) -> QuorumReplica:
+def _replica(one: ReplicaState, leader: ReplicaState | None) -> QuorumReplica:
     end, caught_up_ms = _known(one.log_end_offset), _known(one.last_caught_up_timestamp)
     leader_end = None if leader is None else _known(leader.log_end_offset)
     leader_ms = None if leader is None else _known(leader.last_caught_up_timestamp)

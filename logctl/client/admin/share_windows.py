@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
-from typing import Any, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_share_windows import PartitionFront, PartitionGivenUp, PartitionWindow
 
 FrontState = Literal["available", "acquired", "archiving"]
 _STATES: Final[dict[int, FrontState]] = {0: "available", 1: "acquired", 3: "archiving"}
@@ -109,7 +112,7 @@ def share_reports(cluster: Cluster, groups: Iterable[str], deadline: Deadline) -
     }
 
 
-def _summed(entries: Iterable[Any]) -> dict[str, dict[TopicPartition, GivenUp]]:
+def _summed(entries: Iterable[PartitionGivenUp]) -> dict[str, dict[TopicPartition, GivenUp]]:
     """Add up the counts of each partition's present and former leaders, by group."""
     groups: dict[str, dict[TopicPartition, GivenUp]] = {}
     for entry in sorted(entries, key=lambda entry: -entry.latest_age_ms):
@@ -119,11 +122,11 @@ def _summed(entries: Iterable[Any]) -> dict[str, dict[TopicPartition, GivenUp]]:
     return groups
 
 
-def _front(entry: Any) -> StoredFront:
+def _front(entry: PartitionFront) -> StoredFront:
     return StoredFront(entry.start_offset, entry.front_offset, entry.is_exact)
 
 
-def _window(entry: Any) -> ReportedWindow:
+def _window(entry: PartitionWindow) -> ReportedWindow:
     return ReportedWindow(
         entry.start_offset, entry.end_offset, entry.record_limit, entry.acquired, entry.available, entry.archiving,
         entry.redelivered, entry.finished, entry.deliveries, entry.redeliveries, _STATES.get(entry.front_state),

@@ -3,31 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Generic, NamedTuple
 
-from logctl.client.connections import Gathered
+from logctl.client.connections import AnswerT, Gathered
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, damage_request, refusal_in
-from logctl.wire.schema import Message
+from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.compact_partitions import CompactPartitionsPartitionResult
+    from logctl.wire.messages.describe_compaction import CompactionPartition
+    from logctl.wire.messages.describe_damage import DescribeDamageResponse
+    from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageResponse
 
 
-def describe_compaction(cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline) -> Gathered:
+class ReplicaResults(NamedTuple, Generic[AnswerT]):
+    """The result for each replica by broker and partition, and the error of each broker that did not answer."""
+
+    answers: dict[tuple[int, TopicPartition], AnswerT]
+    missing: dict[int, LogctlError]
+
+
+def describe_compaction(
+    cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline
+) -> ReplicaResults[CompactionPartition]:
     """By broker and partition: the response's entry for each replica of these topics, or of all compacted ones."""
     from logctl.wire.messages.describe_compaction import DescribeCompactionRequest
 
-    return _ask_replicas(cluster, DescribeCompactionRequest(None if topics is None else list(topics)), deadline)
-
-
-def compact_partitions(cluster: Cluster, partitions: Iterable[TopicPartition], deadline: Deadline) -> Gathered:
-    """Have every replica of these partitions cleaned. By broker and partition: the response's entry."""
-    from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
-
-    topics = [CompactPartitionsTopic(*topic) for topic in by_topic(partitions).items()]
-    return _ask_replicas(cluster, CompactPartitionsRequest(topics), deadline)
-
-
-def _ask_replicas(cluster: Cluster, request: Message, deadline: Deadline) -> Gathered:
+    request = DescribeCompactionRequest(None if topics is None else list(topics))
     responses, missing = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
     entries = {
         (node, (topic.name, entry.partition_index)): entry
@@ -35,16 +40,38 @@ def _ask_replicas(cluster: Cluster, request: Message, deadline: Deadline) -> Gat
         for topic in response.topics
         for entry in topic.partitions
     }
-    return Gathered(entries, missing)
+    return ReplicaResults(entries, missing)
 
 
-def describe_damage(cluster: Cluster, addresses: Mapping[int, Address], deadline: Deadline) -> Gathered:
+def compact_partitions(
+    cluster: Cluster, partitions: Iterable[TopicPartition], deadline: Deadline
+) -> ReplicaResults[CompactPartitionsPartitionResult]:
+    """Have every replica of these partitions cleaned. By broker and partition: the response's entry."""
+    from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
+
+    topics = [CompactPartitionsTopic(*topic) for topic in by_topic(partitions).items()]
+    request = CompactPartitionsRequest(topics)
+    responses, missing = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
+    entries = {
+        (node, (topic.name, entry.partition_index)): entry
+        for node, response in responses.items()
+        for topic in response.topics
+        for entry in topic.partitions
+    }
+    return ReplicaResults(entries, missing)
+
+
+def describe_damage(
+    cluster: Cluster, addresses: Mapping[int, Address], deadline: Deadline
+) -> Gathered[int, DescribeDamageResponse]:
     """The response of each broker. Brokers are named by address, because the metadata lacks fenced ones."""
     requests = {node: (address, damage_request()) for node, address in addresses.items()}
     return cluster.client.scatter(requests, deadline)
 
 
-def describe_tiered_storage(cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline) -> Gathered:
+def describe_tiered_storage(
+    cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline
+) -> Gathered[int, DescribeTieredStorageResponse]:
     """The response of each broker, with the replicas of these topics, or of all tiered ones."""
     from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageRequest
 
@@ -63,4 +90,4 @@ def repair_segment(
     response = gathered.some().answers[node]
     if error := refusal_in(response, f"broker {node} cannot repair the segment"):
         raise error
-    return bool(response.is_running)
+    return response.is_running

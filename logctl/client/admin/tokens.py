@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster, refusal, top_level
 from logctl.wire import errors
 from logctl.wire.api import API
-from logctl.wire.schema import Message
+from logctl.wire.schema import RequestMessage, ResponseT
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_delegation_token import DescribedDelegationToken
 
 _FAILURES: Final = {
     "DescribeDelegationToken": "cannot list the delegation tokens",
@@ -54,11 +57,11 @@ def list_tokens(cluster: Cluster, deadline: Deadline) -> dict[str, DelegationTok
     return {token.token_id: _token(token) for token in response.tokens}
 
 
-def _token(token: Any) -> DelegationToken:
+def _token(token: DescribedDelegationToken) -> DelegationToken:
     requester = token.token_requester_principal_name
     return DelegationToken(
         token_id=token.token_id,
-        hmac=token.hmac,
+        hmac=bytes(token.hmac),
         owner=f"{token.principal_type}:{token.principal_name}",
         requester=f"{token.token_requester_principal_type}:{requester}" if requester else None,
         renewers=[f"{renewer.principal_type}:{renewer.principal_name}" for renewer in token.renewers],
@@ -79,7 +82,7 @@ def create_token(
     if owner:
         request.owner_principal_type, request.owner_principal_name = owner.split(":", 1)
     token = _ask(cluster, request, deadline)
-    return token.token_id, token.hmac
+    return token.token_id, bytes(token.hmac)
 
 
 def set_token_expiry(cluster: Cluster, hmac: bytes, period_ms: int, deadline: Deadline, *, renew: bool) -> int:
@@ -87,16 +90,18 @@ def set_token_expiry(cluster: Cluster, hmac: bytes, period_ms: int, deadline: De
     from logctl.wire.messages.expire_delegation_token import ExpireDelegationTokenRequest
     from logctl.wire.messages.renew_delegation_token import RenewDelegationTokenRequest
 
-    kind = RenewDelegationTokenRequest if renew else ExpireDelegationTokenRequest
-    return int(_ask(cluster, kind(hmac, period_ms), deadline).expiry_timestamp_ms)
+    if renew:
+        return _ask(cluster, RenewDelegationTokenRequest(hmac, period_ms), deadline).expiry_timestamp_ms
+    return _ask(cluster, ExpireDelegationTokenRequest(hmac, period_ms), deadline).expiry_timestamp_ms
 
 
-def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
+def _ask(cluster: Cluster, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
     api = API[request.api_key].name
     need(cluster, api, deadline)
     response, may_be_repeated = cluster.change(request, deadline)
-    is_gone = api == "ExpireDelegationToken" and response.error_code == errors.DELEGATION_TOKEN_NOT_FOUND
-    if response.error_code and not (is_gone and may_be_repeated):
-        hint = _HINTS.get(response.error_code, "")
-        raise refusal(_FAILURES[api], response.error_code, hint=hint)
+    [code] = top_level(response)
+    is_gone = api == "ExpireDelegationToken" and code == errors.DELEGATION_TOKEN_NOT_FOUND
+    if code and not (is_gone and may_be_repeated):
+        hint = _HINTS.get(code, "")
+        raise refusal(_FAILURES[api], code, hint=hint)
     return response

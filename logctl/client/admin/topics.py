@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.configs import TopicSettings, settings_from, topic_chunks
 from logctl.client.deadline import Backoff, Deadline
@@ -17,6 +17,10 @@ from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.delete_topics import DeleteTopicsRequest
+    from logctl.wire.messages.describe_topic_partitions import DescribeTopicPartitionsResponseTopic
 
 PENDING_HINT: Final = (
     "the name of a deleted topic can be reused once every broker with a replica of the topic is running and has "
@@ -156,7 +160,7 @@ def delete_topics(
     return {
         result.name: error
         for result in results
-        if (error := refusal_in(result, subject.format(result.name), name=result.name))
+        if result.name is not None and (error := refusal_in(result, subject.format(result.name), name=result.name))
     }
 
 
@@ -171,7 +175,7 @@ def delete_topic_by_id(cluster: Cluster, name: str, topic_id: bytes, deadline: D
     return refusal_in(result, f"cannot delete topic {name}", errors.UNKNOWN_TOPIC_ID, name=name)
 
 
-def _deletion_request(topic_ids: Mapping[str, bytes], deadline: Deadline) -> Any:
+def _deletion_request(topic_ids: Mapping[str, bytes], deadline: Deadline) -> DeleteTopicsRequest:
     """The request for these topics; those with ZERO_UUID are deleted by name."""
     from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 
@@ -179,7 +183,9 @@ def _deletion_request(topic_ids: Mapping[str, bytes], deadline: Deadline) -> Any
     return DeleteTopicsRequest(topics, list(topic_ids), deadline.left_ms)
 
 
-def describe_topic_partitions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Any]]:
+def describe_topic_partitions(
+    cluster: Cluster, names: Iterable[str], deadline: Deadline
+) -> Iterator[list[DescribeTopicPartitionsResponseTopic]]:
     """Topics as in Metadata, with their eligible leader replicas (KIP-966); all when none is named. Yields them page
     by page, each topic whole, and leaves out topics with an error."""
     from logctl.wire.messages import describe_topic_partitions as wire

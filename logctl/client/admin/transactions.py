@@ -7,7 +7,7 @@ Every broker lists the transactional ids that it coordinates (ListTransactions);
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.admin.coordinator_faults import (
     TRANSACTIONS_TOPIC,
@@ -22,7 +22,11 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, ClusterBroker, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
-from logctl.wire.schema import Message
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_producers import DescribeProducersRequest, DescribeProducersResponse
+    from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest, TransactionState
+    from logctl.wire.messages.list_transactions import ListTransactionsResponse
 
 STATES: Final = (
     "Empty",
@@ -118,7 +122,7 @@ def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> F
     return found
 
 
-def _take_list(node: int, answer: Any, found: FoundTransactions) -> None:
+def _take_list(node: int, answer: ListTransactionsResponse, found: FoundTransactions) -> None:
     if answer.error_code:
         found.failures[f"broker {node}"] = refusal(f"cannot list the transactions of broker {node}", answer.error_code)
         return
@@ -171,7 +175,9 @@ def _ask_coordinators(
             _take_description(broker.node_id, state, trouble, found)
 
 
-def _take_description(node: int, state: Any, trouble: dict[str, LogctlError], found: FoundTransactions) -> None:
+def _take_description(
+    node: int, state: TransactionState, trouble: dict[str, LogctlError], found: FoundTransactions
+) -> None:
     key = state.transactional_id
     if state.error_code:
         error = refusal(f"cannot describe transactional id {key}", state.error_code)
@@ -192,7 +198,7 @@ def _take_description(node: int, state: Any, trouble: dict[str, LogctlError], fo
     )
 
 
-def _describe_request(ids: list[str]) -> Message:
+def _describe_request(ids: list[str]) -> DescribeTransactionsRequest:
     from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest
 
     return DescribeTransactionsRequest(transactional_ids=ids)
@@ -201,7 +207,7 @@ def _describe_request(ids: list[str]) -> Message:
 def ids_may_be_hidden(cluster: Cluster, deadline: Deadline) -> bool:
     """A coordinator omits the transactional ids that the user may not describe, as if it did not know them."""
     [probe] = cluster.ask(_describe_request([_PROBE_ID]), deadline).transaction_states
-    return bool(probe.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+    return probe.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 
 
 # -- producers -------------------------------------------------------------------------------------------------------
@@ -259,13 +265,15 @@ def producers_of(
     return found
 
 
-def _producers_request(places: Iterable[TopicPartition]) -> Any:
+def _producers_request(places: Iterable[TopicPartition]) -> DescribeProducersRequest:
     from logctl.wire.messages.describe_producers import DescribeProducersRequest, TopicRequest
 
     return DescribeProducersRequest([TopicRequest(*topic) for topic in by_topic(places).items()])
 
 
-def _take_producers(answer: Any, found: Producers, trouble: dict[TopicPartition, LogctlError]) -> None:
+def _take_producers(
+    answer: DescribeProducersResponse, found: Producers, trouble: dict[TopicPartition, LogctlError]
+) -> None:
     for topic in answer.topics:
         for entry in topic.partitions:
             place = topic.name, entry.partition_index

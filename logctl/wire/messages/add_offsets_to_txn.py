@@ -10,10 +10,10 @@ with transaction.version 2 (KIP-890).
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, field
 
 
-class AddOffsetsToTxnRequest(Message, api_key=25, versions="0-4", flexible="3+"):
+class AddOffsetsToTxnRequest(RequestMessage["AddOffsetsToTxnResponse"], api_key=25, versions="0-4", flexible="3+"):
     transactional_id: str = field(STRING, "0+")  # transactional.id
     producer_id: int = field(INT64, "0+")  # producer
     producer_epoch: int = field(INT16, "0+")  # its epoch: older ones are fenced

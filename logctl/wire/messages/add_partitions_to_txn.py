@@ -11,7 +11,7 @@ belongs to an open transaction before they append (KIP-890). With transaction.ve
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class AddPartitionsToTxnTopic(Struct):
@@ -27,7 +27,9 @@ class AddPartitionsToTxnTransaction(Struct):
     topics: list[AddPartitionsToTxnTopic] = field(array(AddPartitionsToTxnTopic), "4+")  # by topic
 
 
-class AddPartitionsToTxnRequest(Message, api_key=24, versions="0-5", flexible="3+"):
+class AddPartitionsToTxnRequest(
+    RequestMessage["AddPartitionsToTxnResponse"], api_key=24, versions="0-5", flexible="3+"
+):
     # transactions and their partitions, from 4 on
     transactions: list[AddPartitionsToTxnTransaction] = field(array(AddPartitionsToTxnTransaction), "4+")
     v3_and_below_transactional_id: str = field(STRING, "0-3")  # transactional.id, up to 3

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, UINT16, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, UINT16, UUID, Message, RequestMessage, Struct, array, field
 
 
 class Listener(Struct):
@@ -14,7 +14,7 @@ class Listener(Struct):
     port: int = field(UINT16, "0+")  # TCP port
 
 
-class AddRaftVoterRequest(Message, api_key=80, versions="0-1", flexible="0+"):
+class AddRaftVoterRequest(RequestMessage["AddRaftVoterResponse"], api_key=80, versions="0-1", flexible="0+"):
     # cluster the sender believes to be in; null skips the check
     cluster_id: str | None = field(STRING, "0+", nullable="0+")
     timeout_ms: int = field(INT32, "0+")  # how long the answer may take

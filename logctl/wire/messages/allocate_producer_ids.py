@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, Message, field
+from logctl.wire.schema import INT16, INT32, INT64, Message, RequestMessage, field
 
 
-class AllocateProducerIdsRequest(Message, api_key=67, versions="0", flexible="0+"):
+class AllocateProducerIdsRequest(
+    RequestMessage["AllocateProducerIdsResponse"], api_key=67, versions="0", flexible="0+"
+):
     broker_id: int = field(INT32, "0+")  # broker
     # broker's epoch, given by the controller at registration; fences earlier lives of the process
     broker_epoch: int = field(INT64, "0+", default=-1)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, FLOAT64, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, FLOAT64, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 from logctl.wire.stored.client_quota_record import EntityData
 
 
@@ -18,7 +18,7 @@ class AlterClientQuotasRequestEntryData(Struct):
     ops: list[OpData] = field(array(OpData), "0+")  # changes to the entity
 
 
-class AlterClientQuotasRequest(Message, api_key=49, versions="0-1", flexible="1+"):
+class AlterClientQuotasRequest(RequestMessage["AlterClientQuotasResponse"], api_key=49, versions="0-1", flexible="1+"):
     # one per entity
     entries: list[AlterClientQuotasRequestEntryData] = field(array(AlterClientQuotasRequestEntryData), "0+")
     validate_only: bool = field(BOOL, "0+")  # check and answer, but change nothing

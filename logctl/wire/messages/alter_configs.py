@@ -5,7 +5,7 @@ What is not named goes back to its default, so IncrementalAlterConfigs has taken
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class AlterableConfig(Struct):
@@ -19,7 +19,7 @@ class AlterConfigsResource(Struct):
     configs: list[AlterableConfig] = field(array(AlterableConfig), "0+")  # all that is to be set
 
 
-class AlterConfigsRequest(Message, api_key=33, versions="0-2", flexible="2+"):
+class AlterConfigsRequest(RequestMessage["AlterConfigsResponse"], api_key=33, versions="0-2", flexible="2+"):
     resources: list[AlterConfigsResource] = field(array(AlterConfigsResource), "0+")  # whose settings
     validate_only: bool = field(BOOL, "0+")  # check and answer, but change nothing
 

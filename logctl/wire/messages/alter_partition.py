@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, INT64, UUID, Message, RequestMessage, Struct, array, field
 
 
 class BrokerState(Struct):
@@ -29,7 +29,7 @@ class AlterPartitionRequestTopicData(Struct):
     partitions: list[AlterPartitionRequestPartitionData] = field(array(AlterPartitionRequestPartitionData), "0+")
 
 
-class AlterPartitionRequest(Message, api_key=56, versions="2-3", flexible="0+"):
+class AlterPartitionRequest(RequestMessage["AlterPartitionResponse"], api_key=56, versions="2-3", flexible="0+"):
     broker_id: int = field(INT32, "0+")  # the leader
     # broker's epoch, given by the controller at registration; fences earlier lives of the process
     broker_epoch: int = field(INT64, "0+", default=-1)

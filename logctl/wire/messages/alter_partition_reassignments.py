@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class ReassignablePartition(Struct):
@@ -19,7 +19,9 @@ class ReassignableTopic(Struct):
     partitions: list[ReassignablePartition] = field(array(ReassignablePartition), "0+")  # by partition
 
 
-class AlterPartitionReassignmentsRequest(Message, api_key=45, versions="0-1", flexible="0+"):
+class AlterPartitionReassignmentsRequest(
+    RequestMessage["AlterPartitionReassignmentsResponse"], api_key=45, versions="0-1", flexible="0+"
+):
     timeout_ms: int = field(INT32, "0+", default=60000)  # how long the answer may take
     allow_replication_factor_change: bool = field(BOOL, "1+", default=True)  # the number of replicas may change
     topics: list[ReassignableTopic] = field(array(ReassignableTopic), "0+")  # by topic

@@ -5,7 +5,7 @@ Sent by admin tools to the broker that holds them. Version 2 is flexible.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class AlterReplicaLogDirTopic(Struct):
@@ -18,7 +18,9 @@ class AlterReplicaLogDir(Struct):
     topics: list[AlterReplicaLogDirTopic] = field(array(AlterReplicaLogDirTopic), "0+")  # what is to move there
 
 
-class AlterReplicaLogDirsRequest(Message, api_key=34, versions="1-2", flexible="2+"):
+class AlterReplicaLogDirsRequest(
+    RequestMessage["AlterReplicaLogDirsResponse"], api_key=34, versions="1-2", flexible="2+"
+):
     dirs: list[AlterReplicaLogDir] = field(array(AlterReplicaLogDir), "0+")  # by directory
 
 

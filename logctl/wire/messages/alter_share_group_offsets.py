@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class AlterShareGroupOffsetsRequestPartition(Struct):
@@ -18,7 +18,9 @@ class AlterShareGroupOffsetsRequestTopic(Struct):
     )
 
 
-class AlterShareGroupOffsetsRequest(Message, api_key=91, versions="0", flexible="0+"):
+class AlterShareGroupOffsetsRequest(
+    RequestMessage["AlterShareGroupOffsetsResponse"], api_key=91, versions="0", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     # by topic
     topics: list[AlterShareGroupOffsetsRequestTopic] = field(array(AlterShareGroupOffsetsRequestTopic), "0+")

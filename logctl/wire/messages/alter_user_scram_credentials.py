@@ -6,7 +6,7 @@ The password never travels: the sender salts and hashes it.
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BYTES, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class ScramCredentialDeletion(Struct):
@@ -22,7 +22,9 @@ class ScramCredentialUpsertion(Struct):
     salted_password: Buffer = field(BYTES, "0+")  # the password after the key derivation
 
 
-class AlterUserScramCredentialsRequest(Message, api_key=51, versions="0", flexible="0+"):
+class AlterUserScramCredentialsRequest(
+    RequestMessage["AlterUserScramCredentialsResponse"], api_key=51, versions="0", flexible="0+"
+):
     deletions: list[ScramCredentialDeletion] = field(array(ScramCredentialDeletion), "0+")  # logins to remove
     upsertions: list[ScramCredentialUpsertion] = field(array(ScramCredentialUpsertion), "0+")  # logins to set
 

@@ -12,10 +12,10 @@ version.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
-class ApiVersionsRequest(Message, api_key=18, versions="0-5", flexible="3+"):
+class ApiVersionsRequest(RequestMessage["ApiVersionsResponse"], api_key=18, versions="0-5", flexible="3+"):
     client_software_name: str = field(STRING, "3+")  # library or program, letters, digits, "-" and "."
     client_software_version: str = field(STRING, "3+")  # its version, same letters
     # cluster that the client means to reach; null unknown

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, UUID, Message, RequestMessage, Struct, array, field
 
 
 class AssignReplicasToDirsRequestPartitionData(Struct):
@@ -23,7 +23,9 @@ class AssignReplicasToDirsRequestDirectoryData(Struct):
     topics: list[AssignReplicasToDirsRequestTopicData] = field(array(AssignReplicasToDirsRequestTopicData), "0+")
 
 
-class AssignReplicasToDirsRequest(Message, api_key=73, versions="0", flexible="0+"):
+class AssignReplicasToDirsRequest(
+    RequestMessage["AssignReplicasToDirsResponse"], api_key=73, versions="0", flexible="0+"
+):
     broker_id: int = field(INT32, "0+")  # broker
     # broker's epoch, given by the controller at registration; fences earlier lives of the process
     broker_epoch: int = field(INT64, "0+", default=-1)

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from logctl.wire.messages.vote import NodeEndpoint
-from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, RequestMessage, Struct, array, field
 
 
 class BeginQuorumEpochRequestPartitionData(Struct):
@@ -28,7 +28,7 @@ class LeaderEndpoint(Struct):
     port: int = field(UINT16, "1+")  # TCP port
 
 
-class BeginQuorumEpochRequest(Message, api_key=53, versions="0-1", flexible="1+"):
+class BeginQuorumEpochRequest(RequestMessage["BeginQuorumEpochResponse"], api_key=53, versions="0-1", flexible="1+"):
     cluster_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # cluster of the sender; null unknown
     voter_id: int = field(INT32, "1+", default=-1)  # voter that receives it; -1 not given
     topics: list[BeginQuorumEpochRequestTopicData] = field(array(BeginQuorumEpochRequestTopicData), "0+")  # by topic

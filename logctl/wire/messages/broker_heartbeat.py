@@ -6,10 +6,10 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, UUID, Message, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, UUID, Message, RequestMessage, array, field
 
 
-class BrokerHeartbeatRequest(Message, api_key=63, versions="0-2", flexible="0+"):
+class BrokerHeartbeatRequest(RequestMessage["BrokerHeartbeatResponse"], api_key=63, versions="0-2", flexible="0+"):
     broker_id: int = field(INT32, "0+")  # broker
     # broker's epoch, given by the controller at registration; fences earlier lives of the process
     broker_epoch: int = field(INT64, "0+", default=-1)

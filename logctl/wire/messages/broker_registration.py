@@ -8,7 +8,20 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UINT16, UUID, Message, Struct, array, field
+from logctl.wire.schema import (
+    BOOL,
+    INT16,
+    INT32,
+    INT64,
+    STRING,
+    UINT16,
+    UUID,
+    Message,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
 class Listener(Struct):
@@ -24,7 +37,9 @@ class Feature(Struct):
     max_supported_version: int = field(INT16, "0+")  # highest level supported
 
 
-class BrokerRegistrationRequest(Message, api_key=62, versions="0-4", flexible="0+"):
+class BrokerRegistrationRequest(
+    RequestMessage["BrokerRegistrationResponse"], api_key=62, versions="0-4", flexible="0+"
+):
     broker_id: int = field(INT32, "0+")  # broker
     cluster_id: str = field(STRING, "0+")  # cluster of the broker
     incarnation_id: bytes = field(UUID, "0+")  # fresh identifier of each start of the process

@@ -5,10 +5,10 @@ An API between logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, UUID, Message, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, UUID, Message, RequestMessage, field
 
 
-class CheckReplicaRequest(Message, api_key=20007, versions="0", flexible="0+"):
+class CheckReplicaRequest(RequestMessage["CheckReplicaResponse"], api_key=20007, versions="0", flexible="0+"):
     topic_id: bytes = field(UUID, "0+")  # topic
     partition_index: int = field(INT32, "0+")  # partition number
     since_ms: int = field(INT64, "0+", default=-1)  # from the previous response; -1 begins a new check

@@ -5,7 +5,7 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class CompactPartitionsTopic(Struct):
@@ -13,7 +13,7 @@ class CompactPartitionsTopic(Struct):
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
-class CompactPartitionsRequest(Message, api_key=20001, versions="0", flexible="0+"):
+class CompactPartitionsRequest(RequestMessage["CompactPartitionsResponse"], api_key=20001, versions="0", flexible="0+"):
     topics: list[CompactPartitionsTopic] = field(array(CompactPartitionsTopic), "0+")  # by topic
 
 

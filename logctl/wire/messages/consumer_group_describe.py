@@ -7,10 +7,12 @@ Asked by admin tools of the groups' coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
-class ConsumerGroupDescribeRequest(Message, api_key=69, versions="0-1", flexible="0+"):
+class ConsumerGroupDescribeRequest(
+    RequestMessage["ConsumerGroupDescribeResponse"], api_key=69, versions="0-1", flexible="0+"
+):
     group_ids: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "0+")  # also say which operations the caller may do
 

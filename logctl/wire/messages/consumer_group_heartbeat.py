@@ -8,7 +8,7 @@ coordinator. Fields that did not change since the last one are left null.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class ConsumerGroupHeartbeatRequestTopicPartitions(Struct):
@@ -16,7 +16,9 @@ class ConsumerGroupHeartbeatRequestTopicPartitions(Struct):
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
-class ConsumerGroupHeartbeatRequest(Message, api_key=68, versions="0-1", flexible="0+"):
+class ConsumerGroupHeartbeatRequest(
+    RequestMessage["ConsumerGroupHeartbeatResponse"], api_key=68, versions="0-1", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     member_id: str = field(STRING, "0+")  # from 1 on made by the consumer, kept as long as it lives
     # 0 joins, -1 leaves, -2 a static member leaves for a while; else the last one received

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from logctl.wire.messages.broker_registration import Feature, Listener
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, RequestMessage, array, field
 
 
-class ControllerRegistrationRequest(Message, api_key=70, versions="0", flexible="0+"):
+class ControllerRegistrationRequest(
+    RequestMessage["ControllerRegistrationResponse"], api_key=70, versions="0", flexible="0+"
+):
     controller_id: int = field(INT32, "0+")  # controller
     incarnation_id: bytes = field(UUID, "0+")  # fresh identifier of each start of the process
     zk_migration_ready: bool = field(BOOL, "0+")  # left over from the migration off ZooKeeper; false

@@ -7,7 +7,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class AclCreation(Struct):
@@ -20,7 +20,7 @@ class AclCreation(Struct):
     permission_type: int = field(INT8, "0+")  # 2 deny, 3 allow
 
 
-class CreateAclsRequest(Message, api_key=30, versions="1-3", flexible="2+"):
+class CreateAclsRequest(RequestMessage["CreateAclsResponse"], api_key=30, versions="1-3", flexible="2+"):
     creations: list[AclCreation] = field(array(AclCreation), "0+")  # entries to add
 
 

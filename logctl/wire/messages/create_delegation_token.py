@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BYTES, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class CreatableRenewers(Struct):
@@ -15,7 +15,9 @@ class CreatableRenewers(Struct):
     principal_name: str = field(STRING, "0+")  # name of the principal
 
 
-class CreateDelegationTokenRequest(Message, api_key=38, versions="1-3", flexible="2+"):
+class CreateDelegationTokenRequest(
+    RequestMessage["CreateDelegationTokenResponse"], api_key=38, versions="1-3", flexible="2+"
+):
     owner_principal_type: str | None = field(STRING, "3+", nullable="3+")  # owner of the token; null: the caller
     owner_principal_name: str | None = field(STRING, "3+", nullable="3+")  # owner of the token; null: the caller
     renewers: list[CreatableRenewers] = field(array(CreatableRenewers), "0+")  # further principals that may renew it

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class CreatePartitionsAssignment(Struct):
@@ -20,7 +20,7 @@ class CreatePartitionsTopic(Struct):
     assignments: list[CreatePartitionsAssignment] | None = field(array(CreatePartitionsAssignment), "0+", nullable="0+")
 
 
-class CreatePartitionsRequest(Message, api_key=37, versions="0-3", flexible="2+"):
+class CreatePartitionsRequest(RequestMessage["CreatePartitionsResponse"], api_key=37, versions="0-3", flexible="2+"):
     topics: list[CreatePartitionsTopic] = field(array(CreatePartitionsTopic), "0+")  # topics to grow
     timeout_ms: int = field(INT32, "0+")  # how long the answer may take
     validate_only: bool = field(BOOL, "0+")  # check and answer, but change nothing

@@ -11,7 +11,7 @@ Sent by admin tools, Streams and Connect; brokers pass it to the controller.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class CreatableReplicaAssignment(Struct):
@@ -34,7 +34,7 @@ class CreatableTopic(Struct):
     configs: list[CreatableTopicConfig] = field(array(CreatableTopicConfig), "0+")
 
 
-class CreateTopicsRequest(Message, api_key=19, versions="2-7", flexible="5+"):
+class CreateTopicsRequest(RequestMessage["CreateTopicsResponse"], api_key=19, versions="2-7", flexible="5+"):
     topics: list[CreatableTopic] = field(array(CreatableTopic), "0+")  # topics to create
     timeout_ms: int = field(INT32, "0+", default=60000)  # how long the answer may take
     validate_only: bool = field(BOOL, "1+")  # check and answer, but change nothing

@@ -7,7 +7,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class DeleteAclsFilter(Struct):
@@ -21,7 +21,7 @@ class DeleteAclsFilter(Struct):
     permission_type: int = field(INT8, "0+")  # code of the permission; 1 any
 
 
-class DeleteAclsRequest(Message, api_key=31, versions="1-3", flexible="2+"):
+class DeleteAclsRequest(RequestMessage["DeleteAclsResponse"], api_key=31, versions="1-3", flexible="2+"):
     filters: list[DeleteAclsFilter] = field(array(DeleteAclsFilter), "0+")  # entries that match any of these go
 
 

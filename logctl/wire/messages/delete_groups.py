@@ -8,10 +8,10 @@ Sent by admin tools to the groups' coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DeleteGroupsRequest(Message, api_key=42, versions="0-3", flexible="2+"):
+class DeleteGroupsRequest(RequestMessage["DeleteGroupsResponse"], api_key=42, versions="0-3", flexible="2+"):
     groups_names: list[str] = field(array(STRING), "0+")  # groups to delete
 
 

@@ -9,7 +9,7 @@ log's start moves, and segments before it go.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class DeleteRecordsPartition(Struct):
@@ -22,7 +22,7 @@ class DeleteRecordsTopic(Struct):
     partitions: list[DeleteRecordsPartition] = field(array(DeleteRecordsPartition), "0+")  # where to cut, by partition
 
 
-class DeleteRecordsRequest(Message, api_key=21, versions="0-2", flexible="2+"):
+class DeleteRecordsRequest(RequestMessage["DeleteRecordsResponse"], api_key=21, versions="0-2", flexible="2+"):
     topics: list[DeleteRecordsTopic] = field(array(DeleteRecordsTopic), "0+")  # by topic
     timeout_ms: int = field(INT32, "0+")  # how long the answer may take
 

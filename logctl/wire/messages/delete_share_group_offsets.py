@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class DeleteShareGroupOffsetsRequestTopic(Struct):
     topic_name: str = field(STRING, "0+")  # topic
 
 
-class DeleteShareGroupOffsetsRequest(Message, api_key=92, versions="0", flexible="0+"):
+class DeleteShareGroupOffsetsRequest(
+    RequestMessage["DeleteShareGroupOffsetsResponse"], api_key=92, versions="0", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     # topics to forget
     topics: list[DeleteShareGroupOffsetsRequestTopic] = field(array(DeleteShareGroupOffsetsRequestTopic), "0+")

@@ -5,7 +5,7 @@ Sent by the group coordinator to the share coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class PartitionData(Struct):
@@ -17,7 +17,9 @@ class DeleteStateData(Struct):
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
-class DeleteShareGroupStateRequest(Message, api_key=86, versions="0", flexible="0+"):
+class DeleteShareGroupStateRequest(
+    RequestMessage["DeleteShareGroupStateResponse"], api_key=86, versions="0", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     topics: list[DeleteStateData] = field(array(DeleteStateData), "0+")  # by topic
 

@@ -9,7 +9,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class DeleteTopicState(Struct):
@@ -18,7 +18,7 @@ class DeleteTopicState(Struct):
     topic_id: bytes = field(UUID, "6+")  # topic by identifier; zero when it is given by name
 
 
-class DeleteTopicsRequest(Message, api_key=20, versions="1-6", flexible="4+"):
+class DeleteTopicsRequest(RequestMessage["DeleteTopicsResponse"], api_key=20, versions="1-6", flexible="4+"):
     topics: list[DeleteTopicState] = field(array(DeleteTopicState), "6+")  # topics to delete, from 6 on
     topic_names: list[str] = field(array(STRING), "0-5")  # topics to delete, up to 5
     timeout_ms: int = field(INT32, "0+")  # how long the answer may take

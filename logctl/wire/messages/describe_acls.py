@@ -12,10 +12,10 @@ create tokens, 14 describe tokens, 15 two-phase commit; permission 1 any, 2 deny
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeAclsRequest(Message, api_key=29, versions="1-3", flexible="2+"):
+class DescribeAclsRequest(RequestMessage["DescribeAclsResponse"], api_key=29, versions="1-3", flexible="2+"):
     resource_type_filter: int = field(INT8, "0+")  # code of the resource type; 1 any
     resource_name_filter: str | None = field(STRING, "0+", nullable="0+")  # name; null any
     # code of the pattern type; 2 also finds the patterns that the name falls under

@@ -5,10 +5,10 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, Message, field
+from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, Message, RequestMessage, field
 
 
-class DescribeBuildRequest(Message, api_key=20008, versions="0", flexible="0+"):
+class DescribeBuildRequest(RequestMessage["DescribeBuildResponse"], api_key=20008, versions="0", flexible="0+"):
     voter_id: int = field(INT32, "0+", default=-1)  # the voter to pass the request on to; -1 for the node itself
 
 

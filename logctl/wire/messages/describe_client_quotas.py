@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, FLOAT64, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, FLOAT64, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 from logctl.wire.stored.client_quota_record import EntityData
 
 
@@ -12,7 +12,9 @@ class ComponentData(Struct):
     match: str | None = field(STRING, "0+", nullable="0+")  # name; null unless the match is by name
 
 
-class DescribeClientQuotasRequest(Message, api_key=48, versions="0-1", flexible="1+"):
+class DescribeClientQuotasRequest(
+    RequestMessage["DescribeClientQuotasResponse"], api_key=48, versions="0-1", flexible="1+"
+):
     components: list[ComponentData] = field(array(ComponentData), "0+")  # filters, all of which must match
     strict: bool = field(BOOL, "0+")  # leave out entities with parts that no filter names
 

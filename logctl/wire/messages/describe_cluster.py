@@ -6,10 +6,10 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeClusterRequest(Message, api_key=60, versions="0-2", flexible="0+"):
+class DescribeClusterRequest(RequestMessage["DescribeClusterResponse"], api_key=60, versions="0-2", flexible="0+"):
     include_cluster_authorized_operations: bool = field(BOOL, "0+")  # also say what the caller may do to the cluster
     endpoint_type: int = field(INT8, "1+", default=1)  # 1 brokers, 2 controllers
     include_fenced_brokers: bool = field(BOOL, "2+")  # also those that the controller has fenced

@@ -5,10 +5,25 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, FLOAT64, INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import (
+    BOOL,
+    FLOAT64,
+    INT8,
+    INT16,
+    INT32,
+    INT64,
+    STRING,
+    Message,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
-class DescribeCompactionRequest(Message, api_key=20000, versions="0", flexible="0+"):
+class DescribeCompactionRequest(
+    RequestMessage["DescribeCompactionResponse"], api_key=20000, versions="0", flexible="0+"
+):
     topics: list[str] | None = field(array(STRING), "0+", nullable="0+")  # names; null for all that are compacted
 
 

@@ -11,7 +11,7 @@ group.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class DescribeConfigsResource(Struct):
@@ -20,7 +20,7 @@ class DescribeConfigsResource(Struct):
     configuration_keys: list[str] | None = field(array(STRING), "0+", nullable="0+")  # settings wanted; null for all
 
 
-class DescribeConfigsRequest(Message, api_key=32, versions="1-4", flexible="4+"):
+class DescribeConfigsRequest(RequestMessage["DescribeConfigsResponse"], api_key=32, versions="1-4", flexible="4+"):
     resources: list[DescribeConfigsResource] = field(array(DescribeConfigsResource), "0+")  # whose settings
     include_synonyms: bool = field(BOOL, "1+")  # also the values that are overridden, by precedence
     include_documentation: bool = field(BOOL, "3+")  # also a sentence on each

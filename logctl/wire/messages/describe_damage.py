@@ -7,10 +7,10 @@ An API of logctl's nodes; Apache Kafka has none for this.
 from __future__ import annotations
 
 from logctl.wire.messages.report_log_ends import LogEnd
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeDamageRequest(Message, api_key=20005, versions="0", flexible="0+"):
+class DescribeDamageRequest(RequestMessage["DescribeDamageResponse"], api_key=20005, versions="0", flexible="0+"):
     pass
 
 

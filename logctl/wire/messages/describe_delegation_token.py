@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BYTES, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class DescribeDelegationTokenOwner(Struct):
@@ -15,7 +15,9 @@ class DescribeDelegationTokenOwner(Struct):
     principal_name: str = field(STRING, "0+")  # name of the principal
 
 
-class DescribeDelegationTokenRequest(Message, api_key=41, versions="1-3", flexible="2+"):
+class DescribeDelegationTokenRequest(
+    RequestMessage["DescribeDelegationTokenResponse"], api_key=41, versions="1-3", flexible="2+"
+):
     # tokens of these owners; null for all
     owners: list[DescribeDelegationTokenOwner] | None = field(array(DescribeDelegationTokenOwner), "0+", nullable="0+")
 

@@ -11,10 +11,10 @@ Asked by admin tools of the groups' coordinator. Groups of the new protocol have
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BOOL, BYTES, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, BYTES, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeGroupsRequest(Message, api_key=15, versions="0-6", flexible="5+"):
+class DescribeGroupsRequest(RequestMessage["DescribeGroupsResponse"], api_key=15, versions="0-6", flexible="5+"):
     groups: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "3+")  # also say which operations the caller may do
 

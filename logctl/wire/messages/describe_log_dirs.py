@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class DescribableLogDirTopic(Struct):
@@ -16,7 +16,7 @@ class DescribableLogDirTopic(Struct):
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
-class DescribeLogDirsRequest(Message, api_key=35, versions="1-5", flexible="2+"):
+class DescribeLogDirsRequest(RequestMessage["DescribeLogDirsResponse"], api_key=35, versions="1-5", flexible="2+"):
     # topics wanted; null for all
     topics: list[DescribableLogDirTopic] | None = field(array(DescribableLogDirTopic), "0+", nullable="0+")
 

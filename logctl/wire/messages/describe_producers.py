@@ -5,7 +5,7 @@ Asked by admin tools that look for hanging transactions.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class TopicRequest(Struct):
@@ -13,7 +13,7 @@ class TopicRequest(Struct):
     partition_indexes: list[int] = field(array(INT32), "0+")  # partitions to look at
 
 
-class DescribeProducersRequest(Message, api_key=61, versions="0", flexible="0+"):
+class DescribeProducersRequest(RequestMessage["DescribeProducersResponse"], api_key=61, versions="0", flexible="0+"):
     topics: list[TopicRequest] = field(array(TopicRequest), "0+")  # by topic
 
 

@@ -8,7 +8,7 @@ Asked by admin tools; brokers pass it to the quorum's leader.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UINT16, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, UINT16, UUID, Message, RequestMessage, Struct, array, field
 
 
 class DescribeQuorumRequestPartitionData(Struct):
@@ -21,7 +21,7 @@ class DescribeQuorumRequestTopicData(Struct):
     partitions: list[DescribeQuorumRequestPartitionData] = field(array(DescribeQuorumRequestPartitionData), "0+")
 
 
-class DescribeQuorumRequest(Message, api_key=55, versions="0-2", flexible="0+"):
+class DescribeQuorumRequest(RequestMessage["DescribeQuorumResponse"], api_key=55, versions="0-2", flexible="0+"):
     topics: list[DescribeQuorumRequestTopicData] = field(array(DescribeQuorumRequestTopicData), "0+")  # by topic
 
 

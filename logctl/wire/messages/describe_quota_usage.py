@@ -5,10 +5,12 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import FLOAT64, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import FLOAT64, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeQuotaUsageRequest(Message, api_key=20002, versions="0", flexible="0+"):
+class DescribeQuotaUsageRequest(
+    RequestMessage["DescribeQuotaUsageResponse"], api_key=20002, versions="0", flexible="0+"
+):
     user: str | None = field(STRING, "0+", nullable="0+", default=None)  # with `client_id`, or neither of them
     client_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # client id
     ip: str | None = field(STRING, "0+", nullable="0+", default=None)  # an address instead

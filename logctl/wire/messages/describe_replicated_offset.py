@@ -5,10 +5,12 @@ An API between logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, UUID, Message, field
+from logctl.wire.schema import INT16, INT32, INT64, UUID, Message, RequestMessage, field
 
 
-class DescribeReplicatedOffsetRequest(Message, api_key=20006, versions="0", flexible="0+"):
+class DescribeReplicatedOffsetRequest(
+    RequestMessage["DescribeReplicatedOffsetResponse"], api_key=20006, versions="0", flexible="0+"
+):
     topic_id: bytes = field(UUID, "0+")  # topic
     partition_index: int = field(INT32, "0+")  # partition number
     current_leader_epoch: int = field(INT32, "0+")  # as the follower knows it

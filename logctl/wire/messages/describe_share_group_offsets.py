@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class DescribeShareGroupOffsetsRequestTopic(Struct):
@@ -21,7 +21,9 @@ class DescribeShareGroupOffsetsRequestGroup(Struct):
     )
 
 
-class DescribeShareGroupOffsetsRequest(Message, api_key=90, versions="0-1", flexible="0+"):
+class DescribeShareGroupOffsetsRequest(
+    RequestMessage["DescribeShareGroupOffsetsResponse"], api_key=90, versions="0-1", flexible="0+"
+):
     # groups wanted
     groups: list[DescribeShareGroupOffsetsRequestGroup] = field(array(DescribeShareGroupOffsetsRequestGroup), "0+")
 

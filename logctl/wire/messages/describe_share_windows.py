@@ -7,10 +7,12 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeShareWindowsRequest(Message, api_key=20009, versions="0-1", flexible="0+"):
+class DescribeShareWindowsRequest(
+    RequestMessage["DescribeShareWindowsResponse"], api_key=20009, versions="0-1", flexible="0+"
+):
     group_ids: list[str] = field(array(STRING), "0+")  # share groups
 
 

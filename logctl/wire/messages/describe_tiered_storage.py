@@ -5,10 +5,12 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeTieredStorageRequest(Message, api_key=20003, versions="0", flexible="0+"):
+class DescribeTieredStorageRequest(
+    RequestMessage["DescribeTieredStorageResponse"], api_key=20003, versions="0", flexible="0+"
+):
     topics: list[str] | None = field(array(STRING), "0+", nullable="0+")  # names; null for all that are tiered
 
 

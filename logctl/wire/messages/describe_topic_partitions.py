@@ -5,7 +5,7 @@ Asked by admin tools of any broker. Lists in the answer must not be null: Java's
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class TopicRequest(Struct):
@@ -17,7 +17,9 @@ class Cursor(Struct):
     partition_index: int = field(INT32, "0+")  # first partition of the page
 
 
-class DescribeTopicPartitionsRequest(Message, api_key=75, versions="0", flexible="0+"):
+class DescribeTopicPartitionsRequest(
+    RequestMessage["DescribeTopicPartitionsResponse"], api_key=75, versions="0", flexible="0+"
+):
     topics: list[TopicRequest] = field(array(TopicRequest), "0+")  # topics wanted; empty for all
     response_partition_limit: int = field(INT32, "0+", default=2000)  # partitions per page
     # where to go on; null from the beginning

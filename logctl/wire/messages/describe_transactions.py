@@ -5,10 +5,12 @@ Asked by admin tools of the transaction coordinators.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
-class DescribeTransactionsRequest(Message, api_key=65, versions="0", flexible="0+"):
+class DescribeTransactionsRequest(
+    RequestMessage["DescribeTransactionsResponse"], api_key=65, versions="0", flexible="0+"
+):
     transactional_ids: list[str] = field(array(STRING), "0+")  # those wanted
 
 

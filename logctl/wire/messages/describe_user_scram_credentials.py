@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class UserName(Struct):
     name: str = field(STRING, "0+")  # user
 
 
-class DescribeUserScramCredentialsRequest(Message, api_key=50, versions="0", flexible="0+"):
+class DescribeUserScramCredentialsRequest(
+    RequestMessage["DescribeUserScramCredentialsResponse"], api_key=50, versions="0", flexible="0+"
+):
     users: list[UserName] | None = field(array(UserName), "0+", nullable="0+")  # users wanted; null or empty for all
 
 

@@ -8,7 +8,7 @@ Sent by admin tools, passed to the controller.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class TopicPartitions(Struct):
@@ -16,7 +16,7 @@ class TopicPartitions(Struct):
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
-class ElectLeadersRequest(Message, api_key=43, versions="0-2", flexible="2+"):
+class ElectLeadersRequest(RequestMessage["ElectLeadersResponse"], api_key=43, versions="0-2", flexible="2+"):
     # 0 the preferred replica, 1 unclean: any live one when none in sync is alive, at the risk of loss
     election_type: int = field(INT8, "1+")
     # where; null for all partitions

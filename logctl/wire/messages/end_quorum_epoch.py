@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from logctl.wire.messages.begin_quorum_epoch import LeaderEndpoint, QuorumEpochResponseTopicData
 from logctl.wire.messages.vote import NodeEndpoint
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class ReplicaInfo(Struct):
@@ -29,7 +29,7 @@ class EndQuorumEpochRequestTopicData(Struct):
     partitions: list[EndQuorumEpochRequestPartitionData] = field(array(EndQuorumEpochRequestPartitionData), "0+")
 
 
-class EndQuorumEpochRequest(Message, api_key=54, versions="0-1", flexible="1+"):
+class EndQuorumEpochRequest(RequestMessage["EndQuorumEpochResponse"], api_key=54, versions="0-1", flexible="1+"):
     cluster_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # cluster of the sender; null unknown
     topics: list[EndQuorumEpochRequestTopicData] = field(array(EndQuorumEpochRequestTopicData), "0+")  # by topic
     leader_endpoints: list[LeaderEndpoint] = field(array(LeaderEndpoint), "1+")  # where the leader can be reached

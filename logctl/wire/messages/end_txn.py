@@ -10,10 +10,10 @@ Sent by producers to the transaction coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, RequestMessage, field
 
 
-class EndTxnRequest(Message, api_key=26, versions="0-5", flexible="3+"):
+class EndTxnRequest(RequestMessage["EndTxnResponse"], api_key=26, versions="0-5", flexible="3+"):
     transactional_id: str = field(STRING, "0+")  # transactional.id
     producer_id: int = field(INT64, "0+")  # producer
     producer_epoch: int = field(INT16, "0+")  # its epoch: older ones are fenced

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT16, Message, field
+from logctl.wire.schema import BYTES, INT16, Message, RequestMessage, field
 
 
-class EnvelopeRequest(Message, api_key=58, versions="0", flexible="0+"):
+class EnvelopeRequest(RequestMessage["EnvelopeResponse"], api_key=58, versions="0", flexible="0+"):
     request_data: Buffer = field(BYTES, "0+")  # the request, header included
     # its sender, as a DefaultPrincipalData behind its version
     request_principal: Buffer | None = field(BYTES, "0+", nullable="0+")

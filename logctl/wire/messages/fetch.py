@@ -21,7 +21,21 @@ larger than the limits is returned whole (KIP-74).
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, RECORDS, STRING, UUID, Message, Records, Struct, array, field
+from logctl.wire.schema import (
+    INT8,
+    INT16,
+    INT32,
+    INT64,
+    RECORDS,
+    STRING,
+    UUID,
+    Message,
+    Records,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
 class ReplicaState(Struct):
@@ -56,7 +70,7 @@ class ForgottenTopic(Struct):
     partitions: list[int] = field(array(INT32), "7+")  # partition numbers
 
 
-class FetchRequest(Message, api_key=1, versions="4-18", flexible="12+"):
+class FetchRequest(RequestMessage["FetchResponse"], api_key=1, versions="4-18", flexible="12+"):
     # cluster the sender believes to be in; null skips the check
     cluster_id: str | None = field(STRING, "12+", nullable="12+", tagged="12+", tag=0, default=None)
     # broker that replicates, -1 for a consumer; from 15 on in replica_state

@@ -17,6 +17,7 @@ from logctl.wire.schema import (
     UUID,
     Message,
     Records,
+    RequestMessage,
     Struct,
     array,
     field,
@@ -44,7 +45,7 @@ class FetchSnapshotRequestTopicSnapshot(Struct):
     partitions: list[FetchSnapshotRequestPartitionSnapshot] = field(array(FetchSnapshotRequestPartitionSnapshot), "0+")
 
 
-class FetchSnapshotRequest(Message, api_key=59, versions="0-1", flexible="0+"):
+class FetchSnapshotRequest(RequestMessage["FetchSnapshotResponse"], api_key=59, versions="0-1", flexible="0+"):
     # cluster the sender believes to be in; null skips the check
     cluster_id: str | None = field(STRING, "0+", nullable="0+", tagged="0+", tag=0, default=None)
     replica_id: int = field(INT32, "0+", default=-1)  # node that follows

@@ -11,10 +11,10 @@ Asked by clients and brokers, of any broker.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class FindCoordinatorRequest(Message, api_key=10, versions="0-6", flexible="3+"):
+class FindCoordinatorRequest(RequestMessage["FindCoordinatorResponse"], api_key=10, versions="0-6", flexible="3+"):
     key: str = field(STRING, "0-3")  # group or transactional.id, up to 3
     key_type: int = field(INT8, "1+")  # 0 group, 1 transaction, 2 share partition
     # what is looked for, from 4 on; a share partition as "group:topic id:partition"

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, RequestMessage, array, field
 
 
-class GetTelemetrySubscriptionsRequest(Message, api_key=71, versions="0", flexible="0+"):
+class GetTelemetrySubscriptionsRequest(
+    RequestMessage["GetTelemetrySubscriptionsResponse"], api_key=71, versions="0", flexible="0+"
+):
     client_instance_id: bytes = field(UUID, "0+")  # zero at first, then as given by the broker
 
 

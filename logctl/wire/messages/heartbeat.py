@@ -9,10 +9,10 @@ rejoin.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, field
 
 
-class HeartbeatRequest(Message, api_key=12, versions="0-4", flexible="4+"):
+class HeartbeatRequest(RequestMessage["HeartbeatResponse"], api_key=12, versions="0-4", flexible="4+"):
     group_id: str = field(STRING, "0+")  # group
     generation_id: int = field(INT32, "0+")  # generation of the group, counted up at each rebalance
     member_id: str = field(STRING, "0+")  # member's id within the group

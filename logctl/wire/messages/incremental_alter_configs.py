@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.wire.messages.alter_configs import AlterConfigsResourceResponse
-from logctl.wire.schema import BOOL, INT8, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class AlterableConfig(Struct):
@@ -18,7 +18,9 @@ class AlterConfigsResource(Struct):
     configs: list[AlterableConfig] = field(array(AlterableConfig), "0+")  # changes
 
 
-class IncrementalAlterConfigsRequest(Message, api_key=44, versions="0-1", flexible="1+"):
+class IncrementalAlterConfigsRequest(
+    RequestMessage["IncrementalAlterConfigsResponse"], api_key=44, versions="0-1", flexible="1+"
+):
     resources: list[AlterConfigsResource] = field(array(AlterConfigsResource), "0+")  # whose settings
     validate_only: bool = field(BOOL, "0+")  # check and answer, but change nothing
 

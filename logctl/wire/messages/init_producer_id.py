@@ -12,10 +12,10 @@ finishes what the predecessor left open.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, RequestMessage, field
 
 
-class InitProducerIdRequest(Message, api_key=22, versions="0-6", flexible="2+"):
+class InitProducerIdRequest(RequestMessage["InitProducerIdResponse"], api_key=22, versions="0-6", flexible="2+"):
     # transactional.id; null for a producer that is idempotent only
     transactional_id: str | None = field(STRING, "0+", nullable="0+")
     transaction_timeout_ms: int = field(INT32, "0+")  # idle time after which its transaction is aborted

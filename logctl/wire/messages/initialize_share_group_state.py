@@ -6,7 +6,7 @@ Sent by the group coordinator to the share coordinator.
 from __future__ import annotations
 
 from logctl.wire.messages.delete_share_group_state import StateResult
-from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class PartitionData(Struct):
@@ -20,7 +20,9 @@ class InitializeStateData(Struct):
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
-class InitializeShareGroupStateRequest(Message, api_key=83, versions="0", flexible="0+"):
+class InitializeShareGroupStateRequest(
+    RequestMessage["InitializeShareGroupStateResponse"], api_key=83, versions="0", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     topics: list[InitializeStateData] = field(array(InitializeStateData), "0+")  # by topic
 

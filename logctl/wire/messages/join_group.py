@@ -15,7 +15,7 @@ the leader gets all members and assigns them, the others get an empty list and w
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BOOL, BYTES, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, BYTES, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class JoinGroupRequestProtocol(Struct):
@@ -24,7 +24,7 @@ class JoinGroupRequestProtocol(Struct):
     metadata: Buffer = field(BYTES, "0+")
 
 
-class JoinGroupRequest(Message, api_key=11, versions="0-9", flexible="6+"):
+class JoinGroupRequest(RequestMessage["JoinGroupResponse"], api_key=11, versions="0-9", flexible="6+"):
     group_id: str = field(STRING, "0+")  # group
     session_timeout_ms: int = field(INT32, "0+")  # silence after which the member is considered dead
     # how long others wait for this member to rejoin; -1 the session's timeout

@@ -9,7 +9,7 @@ Sent by a member that closes, and by tools that remove members (KIP-345), to the
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class MemberIdentity(Struct):
@@ -19,7 +19,7 @@ class MemberIdentity(Struct):
     reason: str | None = field(STRING, "5+", nullable="5+", default=None)  # why, for people; null for none
 
 
-class LeaveGroupRequest(Message, api_key=13, versions="0-5", flexible="4+"):
+class LeaveGroupRequest(RequestMessage["LeaveGroupResponse"], api_key=13, versions="0-5", flexible="4+"):
     group_id: str = field(STRING, "0+")  # group
     member_id: str = field(STRING, "0-2")  # member that leaves, up to 2
     members: list[MemberIdentity] = field(array(MemberIdentity), "3+")  # members that leave, from 3 on

@@ -6,10 +6,12 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class ListConfigResourcesRequest(Message, api_key=74, versions="0-1", flexible="0+"):
+class ListConfigResourcesRequest(
+    RequestMessage["ListConfigResourcesResponse"], api_key=74, versions="0-1", flexible="0+"
+):
     resource_types: list[int] = field(array(INT8), "1+")  # types wanted, by code; empty for all
 
 

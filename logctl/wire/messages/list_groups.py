@@ -9,10 +9,10 @@ Asked by admin tools of all brokers in turn.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class ListGroupsRequest(Message, api_key=16, versions="0-5", flexible="3+"):
+class ListGroupsRequest(RequestMessage["ListGroupsResponse"], api_key=16, versions="0-5", flexible="3+"):
     states_filter: list[str] = field(array(STRING), "4+")  # only groups in these states; empty for any
     types_filter: list[str] = field(array(STRING), "5+")  # only groups of these types; empty for any
 

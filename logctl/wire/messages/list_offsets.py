@@ -19,7 +19,7 @@ the local log begins (from 8), -5 the last offset in tiered storage (from 9), -6
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class ListOffsetsPartition(Struct):
@@ -34,7 +34,7 @@ class ListOffsetsTopic(Struct):
     partitions: list[ListOffsetsPartition] = field(array(ListOffsetsPartition), "0+")  # by partition
 
 
-class ListOffsetsRequest(Message, api_key=2, versions="1-11", flexible="6+"):
+class ListOffsetsRequest(RequestMessage["ListOffsetsResponse"], api_key=2, versions="1-11", flexible="6+"):
     replica_id: int = field(INT32, "0+")  # broker that replicates; -1 consumer, -2 debugging
     # 0 read uncommitted, 1 read committed (only records of finished transactions)
     isolation_level: int = field(INT8, "2+")

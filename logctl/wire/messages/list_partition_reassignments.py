@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class ListPartitionReassignmentsTopics(Struct):
@@ -10,7 +10,9 @@ class ListPartitionReassignmentsTopics(Struct):
     partition_indexes: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
-class ListPartitionReassignmentsRequest(Message, api_key=46, versions="0", flexible="0+"):
+class ListPartitionReassignmentsRequest(
+    RequestMessage["ListPartitionReassignmentsResponse"], api_key=46, versions="0", flexible="0+"
+):
     timeout_ms: int = field(INT32, "0+", default=60000)  # how long the answer may take
     # topics wanted; null for all
     topics: list[ListPartitionReassignmentsTopics] | None = field(

@@ -8,10 +8,10 @@ Asked by admin tools of all brokers in turn. Filters are combined.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
-class ListTransactionsRequest(Message, api_key=66, versions="0-2", flexible="0+"):
+class ListTransactionsRequest(RequestMessage["ListTransactionsResponse"], api_key=66, versions="0-2", flexible="0+"):
     state_filters: list[str] = field(array(STRING), "0+")  # only in these states; empty for any
     producer_id_filters: list[int] = field(array(INT64), "0+")  # only of these producers; empty for any
     duration_filter: int = field(INT64, "1+", default=-1)  # only those open longer than this, in ms; negative for any

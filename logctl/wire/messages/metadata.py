@@ -18,7 +18,7 @@ topics asked for.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class MetadataRequestTopic(Struct):
@@ -26,7 +26,7 @@ class MetadataRequestTopic(Struct):
     name: str | None = field(STRING, "0+", nullable="10+")  # topic by name; null when it is given by identifier
 
 
-class MetadataRequest(Message, api_key=3, versions="0-13", flexible="9+"):
+class MetadataRequest(RequestMessage["MetadataResponse"], api_key=3, versions="0-13", flexible="9+"):
     # topics wanted; null for all
     topics: list[MetadataRequestTopic] | None = field(array(MetadataRequestTopic), "0+", nullable="1+")
     # create those that do not exist, where the broker's settings allow it

@@ -13,7 +13,7 @@ Sent by consumers, and by tools on behalf of an idle group, to the group's coord
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class OffsetCommitRequestPartition(Struct):
@@ -29,7 +29,7 @@ class OffsetCommitRequestTopic(Struct):
     partitions: list[OffsetCommitRequestPartition] = field(array(OffsetCommitRequestPartition), "0+")  # by partition
 
 
-class OffsetCommitRequest(Message, api_key=8, versions="2-10", flexible="8+"):
+class OffsetCommitRequest(RequestMessage["OffsetCommitResponse"], api_key=8, versions="2-10", flexible="8+"):
     group_id: str = field(STRING, "0+")  # group
     # generation or, in the new protocol, member epoch; -1 outside the group
     generation_id_or_member_epoch: int = field(INT32, "1+", default=-1)

@@ -5,7 +5,7 @@ Sent by admin tools to the group's coordinator. Topics that the group is subscri
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class OffsetDeleteRequestPartition(Struct):
@@ -17,7 +17,7 @@ class OffsetDeleteRequestTopic(Struct):
     partitions: list[OffsetDeleteRequestPartition] = field(array(OffsetDeleteRequestPartition), "0+")  # by partition
 
 
-class OffsetDeleteRequest(Message, api_key=47, versions="0"):
+class OffsetDeleteRequest(RequestMessage["OffsetDeleteResponse"], api_key=47, versions="0"):
     group_id: str = field(STRING, "0+")  # group
     topics: list[OffsetDeleteRequestTopic] = field(array(OffsetDeleteRequestTopic), "0+")  # by topic
 

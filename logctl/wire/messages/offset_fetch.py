@@ -14,7 +14,7 @@ Asked by consumers when they get a partition, and by tools, of the group's coord
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class OffsetFetchRequestTopic(Struct):
@@ -36,7 +36,7 @@ class OffsetFetchRequestGroup(Struct):
     topics: list[OffsetFetchRequestTopics] | None = field(array(OffsetFetchRequestTopics), "8+", nullable="8+")
 
 
-class OffsetFetchRequest(Message, api_key=9, versions="1-10", flexible="6+"):
+class OffsetFetchRequest(RequestMessage["OffsetFetchResponse"], api_key=9, versions="1-10", flexible="6+"):
     group_id: str = field(STRING, "0-7")  # group, up to 7
     # topics wanted, up to 7; null for all
     topics: list[OffsetFetchRequestTopic] | None = field(array(OffsetFetchRequestTopic), "0-7", nullable="2-7")

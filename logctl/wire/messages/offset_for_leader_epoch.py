@@ -10,7 +10,7 @@ Asked by consumers after a change of leader and by followers, to find where thei
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class OffsetForLeaderPartition(Struct):
@@ -25,7 +25,9 @@ class OffsetForLeaderTopic(Struct):
     partitions: list[OffsetForLeaderPartition] = field(array(OffsetForLeaderPartition), "0+")  # by partition
 
 
-class OffsetForLeaderEpochRequest(Message, api_key=23, versions="2-4", flexible="4+"):
+class OffsetForLeaderEpochRequest(
+    RequestMessage["OffsetForLeaderEpochResponse"], api_key=23, versions="2-4", flexible="4+"
+):
     replica_id: int = field(INT32, "3+", default=-2)  # broker that replicates; -1 consumer, -2 debugging
     topics: list[OffsetForLeaderTopic] = field(array(OffsetForLeaderTopic), "0+")  # by topic
 

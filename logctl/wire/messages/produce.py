@@ -16,7 +16,20 @@ only, since old librdkafka turns compression off without them; they are refused.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, RECORDS, STRING, UUID, Message, Records, Struct, array, field
+from logctl.wire.schema import (
+    INT16,
+    INT32,
+    INT64,
+    RECORDS,
+    STRING,
+    UUID,
+    Message,
+    Records,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
 class PartitionProduceData(Struct):
@@ -31,7 +44,7 @@ class TopicProduceData(Struct):
     partition_data: list[PartitionProduceData] = field(array(PartitionProduceData), "0+")
 
 
-class ProduceRequest(Message, api_key=0, versions="3-13", flexible="9+"):
+class ProduceRequest(RequestMessage["ProduceResponse"], api_key=0, versions="3-13", flexible="9+"):
     # transactional.id; null outside transactions
     transactional_id: str | None = field(STRING, "3+", nullable="3+", default=None)
     acks: int = field(INT16, "0+")  # 0 no answer, 1 the leader has it, -1 all in-sync replicas have it

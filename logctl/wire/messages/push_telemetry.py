@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BOOL, BYTES, INT8, INT16, INT32, UUID, Message, field
+from logctl.wire.schema import BOOL, BYTES, INT8, INT16, INT32, UUID, Message, RequestMessage, field
 
 
-class PushTelemetryRequest(Message, api_key=72, versions="0", flexible="0+"):
+class PushTelemetryRequest(RequestMessage["PushTelemetryResponse"], api_key=72, versions="0", flexible="0+"):
     client_instance_id: bytes = field(UUID, "0+")  # name given to the client
     subscription_id: int = field(INT32, "0+")  # subscriptions these metrics answer
     terminating: bool = field(BOOL, "0+")  # the client is about to leave, so this is the last push

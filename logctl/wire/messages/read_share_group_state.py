@@ -5,7 +5,7 @@ Asked by partition leaders, when they take over, of the share coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class PartitionData(Struct):
@@ -18,7 +18,9 @@ class ReadStateData(Struct):
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
-class ReadShareGroupStateRequest(Message, api_key=84, versions="0", flexible="0+"):
+class ReadShareGroupStateRequest(
+    RequestMessage["ReadShareGroupStateResponse"], api_key=84, versions="0", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     topics: list[ReadStateData] = field(array(ReadStateData), "0+")  # by topic
 

@@ -8,10 +8,12 @@ Asked by the group coordinator of the share coordinator.
 from __future__ import annotations
 
 from logctl.wire.messages.read_share_group_state import ReadStateData
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
-class ReadShareGroupStateSummaryRequest(Message, api_key=87, versions="0-1", flexible="0+"):
+class ReadShareGroupStateSummaryRequest(
+    RequestMessage["ReadShareGroupStateSummaryResponse"], api_key=87, versions="0-1", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     topics: list[ReadStateData] = field(array(ReadStateData), "0+")  # by topic
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, field
 
 
-class RemoveRaftVoterRequest(Message, api_key=81, versions="0", flexible="0+"):
+class RemoveRaftVoterRequest(RequestMessage["RemoveRaftVoterResponse"], api_key=81, versions="0", flexible="0+"):
     # cluster the sender believes to be in; null skips the check
     cluster_id: str | None = field(STRING, "0+", nullable="0+")
     voter_id: int = field(INT32, "0+")  # node to vote no more

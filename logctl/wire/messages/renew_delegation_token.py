@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT16, INT32, INT64, Message, field
+from logctl.wire.schema import BYTES, INT16, INT32, INT64, Message, RequestMessage, field
 
 
-class RenewDelegationTokenRequest(Message, api_key=39, versions="1-2", flexible="2+"):
+class RenewDelegationTokenRequest(
+    RequestMessage["RenewDelegationTokenResponse"], api_key=39, versions="1-2", flexible="2+"
+):
     hmac: Buffer = field(BYTES, "0+")  # the token's secret, which also names it
     renew_period_ms: int = field(INT64, "0+")  # by how long; -1 the broker's setting
 

@@ -5,10 +5,12 @@ An API of logctl's nodes; Apache Kafka has none for this.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UUID, Message, field
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, field
 
 
-class RepairRemoteSegmentRequest(Message, api_key=20004, versions="0", flexible="0+"):
+class RepairRemoteSegmentRequest(
+    RequestMessage["RepairRemoteSegmentResponse"], api_key=20004, versions="0", flexible="0+"
+):
     topic: str = field(STRING, "0+")  # name
     partition_index: int = field(INT32, "0+")  # partition number
     segment_id: bytes = field(UUID, "0+")  # as in __remote_log_metadata

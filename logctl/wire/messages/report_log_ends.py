@@ -5,7 +5,7 @@ An API between logctl's nodes, in the place of GetReplicaLogInfo in KIP-966.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, UUID, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, UUID, Message, RequestMessage, Struct, array, field
 
 
 class EpochStart(Struct):
@@ -25,7 +25,7 @@ class LogEnd(Struct):
     is_lost: bool = field(BOOL, "0+")  # the replica's directory is reported as LOST, so no election can choose it
 
 
-class ReportLogEndsRequest(Message, api_key=20010, versions="0", flexible="0+"):
+class ReportLogEndsRequest(RequestMessage["ReportLogEndsResponse"], api_key=20010, versions="0", flexible="0+"):
     broker_id: int = field(INT32, "0+")  # broker
     broker_epoch: int = field(INT64, "0+")  # the epoch of its registration
     logs: list[LogEnd] = field(array(LogEnd), "0+")  # added to the broker's earlier reports

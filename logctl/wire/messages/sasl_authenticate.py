@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT16, INT64, STRING, Message, field
+from logctl.wire.schema import BYTES, INT16, INT64, STRING, Message, RequestMessage, field
 
 
-class SaslAuthenticateRequest(Message, api_key=36, versions="0-2", flexible="2+"):
+class SaslAuthenticateRequest(RequestMessage["SaslAuthenticateResponse"], api_key=36, versions="0-2", flexible="2+"):
     auth_bytes: Buffer = field(BYTES, "0+")  # token of the client, as the mechanism defines it
 
 

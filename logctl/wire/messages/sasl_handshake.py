@@ -6,10 +6,10 @@ version 1 by SaslAuthenticate requests (KIP-152). It never became flexible: old 
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, STRING, Message, array, field
+from logctl.wire.schema import INT16, STRING, Message, RequestMessage, array, field
 
 
-class SaslHandshakeRequest(Message, api_key=17, versions="0-1"):
+class SaslHandshakeRequest(RequestMessage["SaslHandshakeResponse"], api_key=17, versions="0-1"):
     mechanism: str = field(STRING, "0+")  # mechanism wanted, e.g. "SCRAM-SHA-256"
 
 

@@ -6,7 +6,20 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import (
+    BOOL,
+    INT8,
+    INT16,
+    INT32,
+    INT64,
+    STRING,
+    UUID,
+    Message,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
 class AcknowledgementBatch(Struct):
@@ -26,7 +39,7 @@ class AcknowledgeTopic(Struct):
     partitions: list[AcknowledgePartition] = field(array(AcknowledgePartition), "0+")  # by partition
 
 
-class ShareAcknowledgeRequest(Message, api_key=79, versions="1-2", flexible="0+"):
+class ShareAcknowledgeRequest(RequestMessage["ShareAcknowledgeResponse"], api_key=79, versions="1-2", flexible="0+"):
     group_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # share group
     member_id: str | None = field(STRING, "0+", nullable="0+")  # member of it
     share_session_epoch: int = field(INT32, "0+")  # session this belongs to; -1 closes it

@@ -20,6 +20,7 @@ from logctl.wire.schema import (
     UUID,
     Message,
     Records,
+    RequestMessage,
     Struct,
     array,
     field,
@@ -43,7 +44,7 @@ class ForgottenTopic(Struct):
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
-class ShareFetchRequest(Message, api_key=78, versions="1-2", flexible="0+"):
+class ShareFetchRequest(RequestMessage["ShareFetchResponse"], api_key=78, versions="1-2", flexible="0+"):
     group_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # share group
     member_id: str | None = field(STRING, "0+", nullable="0+")  # member of it
     share_session_epoch: int = field(INT32, "0+")  # 0 opens a session, -1 closes it, else counted up by each request

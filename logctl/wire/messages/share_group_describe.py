@@ -6,10 +6,10 @@ Asked by admin tools of the groups' coordinator. First stable version is 1.
 from __future__ import annotations
 
 from logctl.wire.messages.consumer_group_describe import Assignment
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class ShareGroupDescribeRequest(Message, api_key=77, versions="1", flexible="0+"):
+class ShareGroupDescribeRequest(RequestMessage["ShareGroupDescribeResponse"], api_key=77, versions="1", flexible="0+"):
     group_ids: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "0+")  # also say which operations the caller may do
 

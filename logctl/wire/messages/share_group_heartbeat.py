@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
-class ShareGroupHeartbeatRequest(Message, api_key=76, versions="1", flexible="0+"):
+class ShareGroupHeartbeatRequest(
+    RequestMessage["ShareGroupHeartbeatResponse"], api_key=76, versions="1", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     member_id: str = field(STRING, "0+")  # made by the consumer, kept as long as it lives
     member_epoch: int = field(INT32, "0+")  # 0 joins, -1 leaves; else the last one received

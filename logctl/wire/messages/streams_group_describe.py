@@ -8,10 +8,12 @@ Asked by admin tools of the groups' coordinator.
 from __future__ import annotations
 
 from logctl.wire.messages.streams_group_heartbeat import Endpoint, KeyValue, TaskIds, TaskOffset, TopicInfo
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
-class StreamsGroupDescribeRequest(Message, api_key=89, versions="0-1", flexible="0+"):
+class StreamsGroupDescribeRequest(
+    RequestMessage["StreamsGroupDescribeResponse"], api_key=89, versions="0-1", flexible="0+"
+):
     group_ids: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "0+")  # also say which operations the caller may do
     include_topology_description: bool = field(BOOL, "1+")  # also send the description of the topology

@@ -8,7 +8,20 @@ not change since the last exchange are left null.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, UINT16, Message, Struct, array, field
+from logctl.wire.schema import (
+    BOOL,
+    INT8,
+    INT16,
+    INT32,
+    INT64,
+    STRING,
+    UINT16,
+    Message,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
 class KeyValue(Struct):
@@ -62,7 +75,9 @@ class TaskOffset(Struct):
     offset: int = field(INT64, "0+")  # place reached in the task's changelogs, summed up
 
 
-class StreamsGroupHeartbeatRequest(Message, api_key=88, versions="0-1", flexible="0+"):
+class StreamsGroupHeartbeatRequest(
+    RequestMessage["StreamsGroupHeartbeatResponse"], api_key=88, versions="0-1", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     member_id: str = field(STRING, "0+")  # made by the client, kept as long as it lives
     # 0 joins, -1 leaves, -2 a static member leaves for a while; else the last one received

@@ -5,7 +5,7 @@ Sent to the group's coordinator when the answer to a heartbeat asks for it.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class TopologyDescriptionNode(Struct):
@@ -35,7 +35,9 @@ class TopologyDescription(Struct):
     global_stores: list[TopologyDescriptionGlobalStore] = field(array(TopologyDescriptionGlobalStore), "0+")
 
 
-class StreamsGroupTopologyDescriptionUpdateRequest(Message, api_key=93, versions="0", flexible="0+"):
+class StreamsGroupTopologyDescriptionUpdateRequest(
+    RequestMessage["StreamsGroupTopologyDescriptionUpdateResponse"], api_key=93, versions="0", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     member_id: str = field(STRING, "0+")  # member that sends it
     topology_epoch: int = field(INT32, "0+")  # topology that is described

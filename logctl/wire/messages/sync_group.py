@@ -8,7 +8,7 @@
 from __future__ import annotations
 
 from logctl.wire.primitives import Buffer
-from logctl.wire.schema import BYTES, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BYTES, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class SyncGroupRequestAssignment(Struct):
@@ -16,7 +16,7 @@ class SyncGroupRequestAssignment(Struct):
     assignment: Buffer = field(BYTES, "0+")  # what it gets; for consumers a ConsumerProtocolAssignment
 
 
-class SyncGroupRequest(Message, api_key=14, versions="0-5", flexible="4+"):
+class SyncGroupRequest(RequestMessage["SyncGroupResponse"], api_key=14, versions="0-5", flexible="4+"):
     group_id: str = field(STRING, "0+")  # group
     generation_id: int = field(INT32, "0+")  # generation of the group, counted up at each rebalance
     member_id: str = field(STRING, "0+")  # member's id within the group

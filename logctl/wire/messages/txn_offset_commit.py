@@ -11,7 +11,7 @@ Sent by producers to the group's coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class TxnOffsetCommitRequestPartition(Struct):
@@ -28,7 +28,7 @@ class TxnOffsetCommitRequestTopic(Struct):
     partitions: list[TxnOffsetCommitRequestPartition] = field(array(TxnOffsetCommitRequestPartition), "0+")
 
 
-class TxnOffsetCommitRequest(Message, api_key=28, versions="0-6", flexible="3+"):
+class TxnOffsetCommitRequest(RequestMessage["TxnOffsetCommitResponse"], api_key=28, versions="0-6", flexible="3+"):
     transactional_id: str = field(STRING, "0+")  # transactional.id
     group_id: str = field(STRING, "0+")  # group
     producer_id: int = field(INT64, "0+")  # producer

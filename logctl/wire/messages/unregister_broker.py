@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, field
 
 
-class UnregisterBrokerRequest(Message, api_key=64, versions="0", flexible="0+"):
+class UnregisterBrokerRequest(RequestMessage["UnregisterBrokerResponse"], api_key=64, versions="0", flexible="0+"):
     broker_id: int = field(INT32, "0+")  # broker
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, Message, field
+from logctl.wire.schema import INT16, INT32, STRING, Message, RequestMessage, field
 
 
-class UnregisterControllerRequest(Message, api_key=94, versions="0", flexible="0+"):
+class UnregisterControllerRequest(
+    RequestMessage["UnregisterControllerResponse"], api_key=94, versions="0", flexible="0+"
+):
     controller_id: int = field(INT32, "0+")  # controller
 
 

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, RequestMessage, Struct, array, field
 
 
 class FeatureUpdateKey(Struct):
@@ -16,7 +16,7 @@ class FeatureUpdateKey(Struct):
     upgrade_type: int = field(INT8, "1+", default=1)  # 1 raise only, 2 lower if nothing is lost, 3 lower even so
 
 
-class UpdateFeaturesRequest(Message, api_key=57, versions="0-2", flexible="0+"):
+class UpdateFeaturesRequest(RequestMessage["UpdateFeaturesResponse"], api_key=57, versions="0-2", flexible="0+"):
     timeout_ms: int = field(INT32, "0+", default=60000)  # how long the answer may take
     feature_updates: list[FeatureUpdateKey] = field(array(FeatureUpdateKey), "0+")  # changes
     validate_only: bool = field(BOOL, "1+")  # check and answer, but change nothing

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, RequestMessage, Struct, array, field
 
 
 class Listener(Struct):
@@ -16,7 +16,7 @@ class KRaftVersionFeature(Struct):
     max_supported_version: int = field(INT16, "0+")  # highest kraft.version it supports
 
 
-class UpdateRaftVoterRequest(Message, api_key=82, versions="0", flexible="0+"):
+class UpdateRaftVoterRequest(RequestMessage["UpdateRaftVoterResponse"], api_key=82, versions="0", flexible="0+"):
     # cluster the sender believes to be in; null skips the check
     cluster_id: str | None = field(STRING, "0+", nullable="0+")
     current_leader_epoch: int = field(INT32, "0+")  # term the voter believes in; -1 unknown

@@ -6,7 +6,20 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UINT16, UUID, Message, Struct, array, field
+from logctl.wire.schema import (
+    BOOL,
+    INT16,
+    INT32,
+    INT64,
+    STRING,
+    UINT16,
+    UUID,
+    Message,
+    RequestMessage,
+    Struct,
+    array,
+    field,
+)
 
 
 class VoteRequestPartitionData(Struct):
@@ -25,7 +38,7 @@ class VoteRequestTopicData(Struct):
     partitions: list[VoteRequestPartitionData] = field(array(VoteRequestPartitionData), "0+")  # by partition
 
 
-class VoteRequest(Message, api_key=52, versions="0-2", flexible="0+"):
+class VoteRequest(RequestMessage["VoteResponse"], api_key=52, versions="0-2", flexible="0+"):
     cluster_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # cluster of the sender; null unknown
     voter_id: int = field(INT32, "1+", default=-1)  # voter asked; -1 not given
     topics: list[VoteRequestTopicData] = field(array(VoteRequestTopicData), "0+")  # by topic

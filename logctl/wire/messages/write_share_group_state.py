@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from logctl.wire.messages.delete_share_group_state import StateResult
 from logctl.wire.messages.read_share_group_state import StateBatch
-from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, RequestMessage, Struct, array, field
 
 
 class PartitionData(Struct):
@@ -27,7 +27,9 @@ class WriteStateData(Struct):
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
-class WriteShareGroupStateRequest(Message, api_key=85, versions="0-1", flexible="0+"):
+class WriteShareGroupStateRequest(
+    RequestMessage["WriteShareGroupStateResponse"], api_key=85, versions="0-1", flexible="0+"
+):
     group_id: str = field(STRING, "0+")  # group
     topics: list[WriteStateData] = field(array(WriteStateData), "0+")  # by topic
 

@@ -8,7 +8,7 @@ Sent by transaction coordinators to partition leaders, and by tools that abort a
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message, RequestMessage, Struct, array, field
 
 
 class WritableTxnMarkerTopic(Struct):
@@ -25,7 +25,7 @@ class WritableTxnMarker(Struct):
     transaction_version: int = field(INT8, "2+")  # 0 and 1 the old protocol, 2 with an epoch per transaction
 
 
-class WriteTxnMarkersRequest(Message, api_key=27, versions="1-2", flexible="1+"):
+class WriteTxnMarkersRequest(RequestMessage["WriteTxnMarkersResponse"], api_key=27, versions="1-2", flexible="1+"):
     markers: list[WritableTxnMarker] = field(array(WritableTxnMarker), "0+")  # one per transaction
 
 

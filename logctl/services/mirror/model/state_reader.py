@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
@@ -14,6 +14,9 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.records import Record, iter_records, read_header
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 _FETCH_BYTES: Final = 1 << 20
 _WAIT_MS: Final = 100
@@ -77,7 +80,7 @@ class NewestValues:
         hint = f"a transaction is open in topic {self.topic}; find it with `logctl txn list`" if is_held_back else ""
         return DeadlineExceeded(f"the mirror's state topic {self.topic} was not read to its end {deadline.limit}", hint)
 
-    def _absorb(self, answer: Any) -> None:
+    def _absorb(self, answer: PartitionData) -> None:
         if not answer.records:
             self._position = max(self._position, answer.last_stable_offset)
         for record, following in _records(self.topic, answer):
@@ -95,7 +98,7 @@ def records_at(cluster: Cluster, topic: str, offset: int, deadline: Deadline) ->
     return [record for record, _ in _records(topic, answer) if record is not None]
 
 
-def _records(topic: str, answer: Any) -> Iterator[tuple[Record | None, int]]:
+def _records(topic: str, answer: PartitionData) -> Iterator[tuple[Record | None, int]]:
     """Each record and the offset behind it, and None with the offset behind each batch."""
     try:
         for batch, header, is_read in batches_read(answer, read_header):

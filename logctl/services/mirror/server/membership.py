@@ -93,7 +93,7 @@ def is_current(coordinators: Coordinators, mirror: str, assignment: SlotAssignme
 
 def _heartbeat(coordinators: Coordinators, group: str, assignment: SlotAssignment, deadline: Deadline) -> int:
     request = heartbeat_request(GroupMetadata(group, assignment.member_id, assignment.generation, assignment.instance))
-    return int(ask_coordinator(coordinators, group, request, deadline, _NOT_CURRENT).error_code)
+    return ask_coordinator(coordinators, group, request, deadline, _NOT_CURRENT).error_code
 
 
 class MirrorMembership:

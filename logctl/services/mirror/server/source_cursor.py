@@ -14,7 +14,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from contextlib import suppress
 from itertools import takewhile
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.fetch_session import FetchCursor
@@ -40,6 +40,9 @@ from logctl.wire.records import (
     iter_batches,
     read_header,
 )
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 
 class _SeenEnd(NamedTuple):
@@ -85,7 +88,7 @@ class SourceCursor(FetchCursor):
         self.is_in_doubt = self.checksum >= 0 and self.offset > 0
         return self.epoch
 
-    def compare(self, answer: Any) -> PartitionStop | None:
+    def compare(self, answer: PartitionData) -> PartitionStop | None:
         """While in doubt, before `read`: the stop if `answer` shows another history. An answer without a batch leaves
         the doubt. Raises WireError if the first batch is damaged; the answer must not be read then."""
         self.is_in_doubt = False
@@ -113,7 +116,7 @@ class SourceCursor(FetchCursor):
         elif self._seen_end is None and self.stable_offset >= 0:
             self._seen_end = _SeenEnd(self.stable_offset, requested_ms)
 
-    def read(self, answer: Any, rewriter: BatchRewriter, now_ms: int) -> PartitionRewrite:
+    def read(self, answer: PartitionData, rewriter: BatchRewriter, now_ms: int) -> PartitionRewrite:
         """Pass the committed batches of `answer` to the rewriter, and move behind them. `settle` must follow."""
         rewrite = PartitionRewrite(self.offset, self.topic.max_batch_bytes)
         rewriter.add(rewrite)
@@ -154,7 +157,7 @@ class SourceCursor(FetchCursor):
             return -1
         return self._headers[at].crc
 
-    def _walk(self, answer: Any, rewriter: BatchRewriter, now_ms: int) -> None:
+    def _walk(self, answer: PartitionData, rewriter: BatchRewriter, now_ms: int) -> None:
         retention_ms, since, total_bytes = self.topic.delete_retention_ms, self.offset, len(answer.records)
         is_overdue = (
             retention_ms is not None
@@ -208,7 +211,7 @@ def _old_codec(records: memoryview) -> int:
     return compression.NONE
 
 
-def _behind_damage(answer: Any, offset: int) -> int:
+def _behind_damage(answer: PartitionData, offset: int) -> int:
     """Where to continue behind the damaged batch at `offset`: at the end that its header claims, if the header is
     consistent, but no later than the next sound batch."""
     claimed = None

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.fetch_session import FetchOptions
@@ -33,6 +33,9 @@ from logctl.services.mirror.server.source_cursor import SourceCursor
 from logctl.services.mirror.server.source_holes import HoleFinder
 from logctl.wire import errors
 from logctl.wire.errors import WireError
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 MEMORY_BYTES: Final = 24 << 20
 
@@ -194,7 +197,7 @@ class SourceReader(PartitionFetcher[SourceCursor]):
         is_behind = any(cursor.offset < cursor.stable_offset for cursor in fetched.cursors.values())
         return 0.0 if has_moved and (is_large or is_behind) else _LINGER_S
 
-    def _passes_comparison(self, cursor: SourceCursor, answer: Any) -> bool:
+    def _passes_comparison(self, cursor: SourceCursor, answer: PartitionData) -> bool:
         try:
             stop = cursor.compare(answer)
         except WireError:  # the next Fetch begins at the read position, and finds damage that matters

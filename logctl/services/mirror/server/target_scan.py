@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Deadline
@@ -14,6 +14,9 @@ from logctl.client.routing import Cluster
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.records import read_header
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.fetch import PartitionData
 
 _RESPONSE_BYTES: Final = 4 << 20
 _PARTITION_BYTES: Final = 1 << 20
@@ -58,7 +61,7 @@ class _RangeScan:
     def fetch_offset(self) -> int:
         return self.offset - self.follows_copy
 
-    def take(self, answer: Any) -> None:
+    def take(self, answer: PartitionData) -> None:
         """Raises WireError."""
         before = self.fetch_offset
         for _, header, is_read in batches_read(answer, read_header):
@@ -113,7 +116,7 @@ def _fetch(cluster: Cluster, scans: Mapping[TopicPartition, _RangeScan], deadlin
     return [partition for partition, answer in answers.items() if _take(scans[partition], answer)]
 
 
-def _take(scan: _RangeScan, answer: Any) -> bool:
+def _take(scan: _RangeScan, answer: PartitionData) -> bool:
     if answer.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
         scan.verdict = ScanVerdict.DENIED
     if answer.error_code:

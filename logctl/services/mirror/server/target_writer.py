@@ -147,7 +147,7 @@ class TargetWriter(BatchSender[OutgoingBatch]):
         return time.monotonic() - max(flight.sent_s, self._throttled_at_s.get(flight.node, 0.0))
 
     def _answered(self, flight: ProduceFlight[OutgoingBatch]) -> list[BatchAppended[OutgoingBatch]]:
-        if flight.call.response.throttle_time_ms > 0:
+        if flight.call.result().throttle_time_ms > 0:
             self._window_bytes = _MIN_WINDOW_BYTES
         elif self._waited_s(flight) > _SLOW_RESPONSE_S:
             self._window_bytes = max(_MIN_WINDOW_BYTES, self._window_bytes // 2)
