@@ -22,7 +22,7 @@ _PER_REQUEST: Final = 500
 
 
 def describe_acls(cluster: Cluster, subject: str, deadline: Deadline) -> list[AccessControlEntry] | LogctlError:
-    """Every ACL of the cluster, or the refusal, whose message begins with `subject`."""
+    """Return every ACL of the cluster, or the refusal, whose message begins with `subject`."""
     from logctl.wire.messages.describe_acls import DescribeAclsRequest
 
     response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
@@ -63,7 +63,10 @@ def create_acls(
 def delete_acls(
     cluster: Cluster, subjects: Mapping[AccessControlEntry, str], deadline: Deadline, *, retry: bool = True
 ) -> Iterator[LogctlError | None]:
-    """Delete the ACLs, each by a filter that matches no other; as `create_acls`. An ACL that is gone is no error."""
+    """Delete the ACLs, and yield the refusal of each or None. The arguments are those of `create_acls`.
+
+    Each ACL is deleted by a filter that matches no other ACL. An ACL that is already gone is no error.
+    """
     from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
 
     for acls in _parts(list(subjects)):
@@ -79,25 +82,33 @@ def _parts(acls: list[AccessControlEntry]) -> Iterator[list[AccessControlEntry]]
 
 
 class RangeSupport(NamedTuple):
-    """`accepted`: the finalized metadata.version allows new ACLs with a range. `matched`: every broker is recent enough
-    to match clients against a stored range."""
+    """A cluster's support for address ranges in ACLs.
+
+    `accepted`: the finalized metadata.version allows new ACLs with a range. `matched`: every broker is recent enough to
+    match clients against a stored range.
+    """
 
     accepted: bool
     matched: bool
 
 
 def range_support(cluster: Cluster, deadline: Deadline) -> RangeSupport:
-    """Read the brokers' features; a cluster with ZooKeeper has no metadata.version. Raises the error of a cluster in
-    which no broker answers."""
+    """Return the cluster's support for address ranges, from the brokers' features.
+
+    A cluster with ZooKeeper has no metadata.version, and so no support. Raises a broker's error if no broker answers.
+    """
     cluster.refresh(deadline)
     gathered = ask_each(cluster, deadline)
     if not gathered.answers:
         raise next(iter(gathered.missing.values()))
     answers = gathered.answers.values()
     finalized = max(answers, key=lambda answer: answer.finalized_features_epoch).finalized_features
-    level = max((one.max_version_level for one in finalized if one.name == _METADATA_VERSION), default=0)
+    level = max((feature.max_version_level for feature in finalized if feature.name == _METADATA_VERSION), default=0)
     supported = min(
-        max((one.max_version for one in answer.supported_features if one.name == _METADATA_VERSION), default=0)
+        max(
+            (feature.max_version for feature in answer.supported_features if feature.name == _METADATA_VERSION),
+            default=0,
+        )
         for answer in answers
     )
     return RangeSupport(level >= _RANGES_SINCE_LEVEL, supported >= _RANGES_SINCE_LEVEL)
@@ -108,5 +119,5 @@ def is_range(host: str) -> bool:
 
 
 def needs_parsing(host: str) -> bool:
-    """Whether a broker that compares hosts as text misses the clients that this host names."""
+    """Return whether a broker that compares hosts as text misses the clients that this host names."""
     return is_range(host) or host != java_spelling(host)

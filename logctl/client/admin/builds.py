@@ -34,10 +34,10 @@ class NodeBuild(NamedTuple):
 
 
 def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -> Gathered[int, NodeBuild]:
-    """The NodeBuild of each node, by id; `missing` has the reason for each other node.
+    """Return the build of each node by id; `missing` has the error of each other node.
 
-    An id that is no live broker is taken for a separate controller, which is asked through one of the named
-    brokers, or through any if none is named. Its reason is NotOffered if the controller or these brokers lack the API.
+    An id that is no live broker is taken for a separate controller, which is asked through one of the named brokers, or
+    through any broker if none is named. The error is NotOffered if the controller or these brokers lack the API.
     """
     from logctl.wire.messages.describe_build import DescribeBuildRequest
 
@@ -64,7 +64,7 @@ def node_builds(cluster: Cluster, node_ids: Iterable[int], deadline: Deadline) -
 
 
 def nodes_by_build(builds: Mapping[int, NodeBuild]) -> dict[Build, list[int]]:
-    """The ids of the logctl nodes that run each build."""
+    """Return the ids of the logctl nodes that run each build."""
     nodes: dict[Build, list[int]] = {}
     for node_id, node in sorted(builds.items()):
         if node.build is not None:

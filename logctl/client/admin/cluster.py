@@ -31,8 +31,10 @@ def _describe(
 
 
 def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBroker]:
-    """Brokers that are registered and not serving. Raises NotOffered where the cluster does not report them (before
-    DescribeCluster 2, Apache Kafka 4.0)."""
+    """Return the brokers that are registered but not serving.
+
+    Raises NotOffered if the cluster does not report them (before DescribeCluster 2, Apache Kafka 4.0).
+    """
     need(cluster, "DescribeCluster", deadline)
     if newest(cluster, "DescribeCluster", deadline) < 2:
         raise NotOffered("this cluster does not report fenced brokers; that needs Apache Kafka 4.0 or later")
@@ -40,19 +42,19 @@ def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBro
     if response.error_code:
         raise refusal("cannot list the brokers of the cluster", response.error_code, response.error_message)
     return {
-        one.broker_id: ClusterBroker(one.broker_id, Address(one.host, one.port), one.rack)
-        for one in response.brokers
-        if one.is_fenced
+        broker.broker_id: ClusterBroker(broker.broker_id, Address(broker.host, broker.port), broker.rack)
+        for broker in response.brokers
+        if broker.is_fenced
     }
 
 
 def cluster_operations(cluster: Cluster, deadline: Deadline) -> int:
-    """A bit for each operation that the user may do on the cluster; negative if they are not reported."""
+    """Return the user's authorized operations on the cluster as a bit field; negative if they are not reported."""
     return _describe(cluster, deadline, operations=True).cluster_authorized_operations
 
 
 def topic_operations(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, int]:
-    """By topic, as `cluster_operations`."""
+    """Return the user's authorized operations on each topic as a bit field; negative if they are not reported."""
     return {
         topic.name: 0 if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED else topic.topic_authorized_operations
         for topic in cluster.ask(metadata_request(names, operations=True), deadline).topics
@@ -61,7 +63,7 @@ def topic_operations(cluster: Cluster, names: Iterable[str], deadline: Deadline)
 
 
 def denied_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> set[str]:
-    """Those of the topics that the user may not describe."""
+    """Return the topics among `names` that the user may not describe."""
     topics = cluster.ask(metadata_request(names), deadline).topics
     return {
         topic.name
@@ -71,18 +73,18 @@ def denied_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) ->
 
 
 def probe_brokers(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered[int, KeysView[int]]:
-    """Send each broker a cheap request. By broker: the ids of the brokers that its metadata lists."""
+    """Send each broker a Metadata request without topics, and return the broker ids that each response lists."""
     responses, missing = cluster.scatter(dict.fromkeys(brokers, metadata_request()), deadline)
     return Gathered({node: metadata_from(response).brokers.keys() for node, response in responses.items()}, missing)
 
 
 def broker_metadata(cluster: Cluster, address: Address, topics: Iterable[str] | None, deadline: Deadline) -> Metadata:
-    """One broker's own metadata of these topics, or of all with None. The cluster does not store it."""
+    """Return one broker's metadata of these topics, or of all topics with None, without caching it in `cluster`."""
     return metadata_from(cluster.client.ask(address, metadata_request(topics), deadline))
 
 
 def unregister_broker(cluster: Cluster, node_id: int, deadline: Deadline) -> LogctlError | None:
-    """Returns the refusal; a broker that is not registered is no error."""
+    """Unregister a broker, and return the refusal or None. A broker that is not registered is no error."""
     from logctl.wire.messages.unregister_broker import UnregisterBrokerRequest
 
     response = cluster.ask(UnregisterBrokerRequest(broker_id=node_id), deadline)
@@ -92,7 +94,10 @@ def unregister_broker(cluster: Cluster, node_id: int, deadline: Deadline) -> Log
 def update_feature_levels(
     cluster: Cluster, levels: Mapping[str, int], upgrade_type: int, deadline: Deadline, *, validate_only: bool
 ) -> dict[str, LogctlError | None]:
-    """Returns the refusal of each feature or None; nothing if the cluster cannot validate (UpdateFeatures 0)."""
+    """Set the levels of features, and return the refusal of each feature or None.
+
+    With `validate_only`, the result is empty if the cluster cannot validate, as with UpdateFeatures 0.
+    """
     from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
 
     need(cluster, "UpdateFeatures", deadline)

@@ -81,12 +81,12 @@ class Entity(NamedTuple):
 
     @property
     def has(self) -> str:
-        """The verb behind its name."""
+        """The form of "to have" that follows the entity's name in a sentence."""
         return "have" if self.kind in ("all", "broker-logger", "client-metrics") else "has"
 
     @property
     def resource(self) -> tuple[int, str]:
-        """(type, name) as the protocol has it: the broker without a name stands for all."""
+        """The protocol's resource type and name. An empty broker name stands for all brokers."""
         return _TYPES[self.kind], "" if self == ALL_BROKERS else self.name
 
     @property
@@ -95,7 +95,7 @@ class Entity(NamedTuple):
         return int(self.name) if self.kind in ("broker", "broker-logger") else None
 
     def check(self) -> None:
-        """Raises UsageError when there can be no such thing."""
+        """Raise UsageError for an unknown kind, an empty name, or a broker id that is not a number."""
         if self.kind not in _TYPES:
             raise UsageError(f"resources of type {self.kind} have no settings")
         if not self.name:
@@ -111,7 +111,7 @@ _WORDS: Final = {"broker-logger": "loggers of broker", "client-metrics": "client
 
 
 class Layer(NamedTuple):
-    """A value that lies below another, or holds; `value` is None for a secret."""
+    """A setting's value from one source, which Kafka calls a synonym. `value` is None for a secret."""
 
     name: str
     value: str | None
@@ -143,7 +143,7 @@ class Config(NamedTuple):
         """The default, which holds when it is set nowhere; None if it is not reported."""
         if self.source == "default":
             return self.value
-        layer = next((one for one in self.layers if one.source == "default"), None)
+        layer = next((layer for layer in self.layers if layer.source == "default"), None)
         return None if layer is None or layer.value is None else in_unit_of(self.name, layer.name, layer.value)
 
 
@@ -158,44 +158,46 @@ class TopicSettings(NamedTuple):
 def describe_settings(
     cluster: Cluster, entity: Entity, deadline: Deadline, names: Iterable[str] | None = None
 ) -> list[Config]:
-    """The settings of one entity, by name. Raises OperationFailed, AccessDenied, NotOffered, Unreachable."""
-    found = describe_each(cluster, (entity,), deadline, names)
-    for error in found.missing.values():
+    """Return the settings of one entity, by name. Raises OperationFailed, AccessDenied, NotOffered, Unreachable."""
+    settings = describe_each(cluster, (entity,), deadline, names)
+    for error in settings.missing.values():
         raise error
-    return found.answers[entity]
+    return settings.answers[entity]
 
 
 def describe_each(
     cluster: Cluster, entities: Iterable[Entity], deadline: Deadline, names: Iterable[str] | None = None
 ) -> Gathered[Entity, list[Any]]:
-    """By entity: its settings (list of Config, by name), or why they could not be had."""
+    """Return the settings of each entity, sorted by name; `missing` has the error of each other entity."""
     wanted = None if names is None else list(names)
     chosen = list(dict.fromkeys(entities))
     if not chosen:
         return Gathered({}, {})
     need(cluster, "DescribeConfigs", deadline)
     gathered = _ask_owners(cluster, chosen, lambda owned: _describe_request(owned, wanted, detailed=True), deadline)
-    found: dict[Entity, list[Config]] = {}
+    settings: dict[Entity, list[Config]] = {}
     missing = dict(gathered.missing)
     by_resource = {entity.resource: entity for entity in chosen}
-    for response in {id(one): one for one in gathered.answers.values()}.values():
+    distinct_responses = {id(response): response for response in gathered.answers.values()}
+    for response in distinct_responses.values():
         for result in response.results:
             entity = by_resource[result.resource_type, result.resource_name]
             error = _refusal(entity, result)
             if error is None:
                 configs = (_config(entity, entry) for entry in result.configs)
-                found[entity] = sorted(configs, key=lambda config: config.name)
+                settings[entity] = sorted(configs, key=lambda config: config.name)
             else:
                 missing[entity] = error
-    return Gathered(found, missing)
+    return Gathered(settings, missing)
 
 
 def topic_configs(
     cluster: Cluster, topics: Iterable[str], deadline: Deadline, names: list[str] | None = None
 ) -> tuple[dict[str, list[DescribeConfigsResourceResult]], dict[str, LogctlError]]:
-    """By topic: the entries of the DescribeConfigs response, and the refusals. A deleted topic is in neither.
+    """Return the DescribeConfigs entries and the refusals, both by topic. A deleted topic is in neither.
 
-    Cheaper than `describe_each` for many topics: no synonyms, no documentation, and no conversion to `Config`.
+    This is cheaper than `describe_each` for many topics: it requests no synonyms or documentation, and does not convert
+    the entries to `Config`.
     """
     entries: dict[str, list[DescribeConfigsResourceResult]] = {}
     failures: dict[str, LogctlError] = {}
@@ -212,7 +214,7 @@ def topic_configs(
 
 
 def group_values(cluster: Cluster, groups: Collection[str], name: str, deadline: Deadline) -> dict[str, str]:
-    """One setting of any number of groups, with one request. Groups without a value, or refused, are left out."""
+    """Return one setting's value for each group, with one request. Refused groups and empty values are left out."""
     if not groups:
         return {}
     request = _describe_request((Entity("group", group) for group in groups), [name], detailed=False)
@@ -221,14 +223,14 @@ def group_values(cluster: Cluster, groups: Collection[str], name: str, deadline:
 
 
 def topic_overrides(entries: Iterable[DescribeConfigsResourceResult | CreatableTopicConfigs]) -> dict[str, str]:
-    """The values that are set on the topic itself, among its entries from `topic_configs`."""
+    """Return the values that are set on the topic itself, among its entries from `topic_configs`."""
     return {entry.name: entry.value or "" for entry in entries if entry.config_source == _SET_ON["topic"]}
 
 
 def topic_settings(
     cluster: Cluster, topics: Iterable[str], deadline: Deadline
 ) -> dict[str, TopicSettings | LogctlError]:
-    """The settings of any number of topics, or the refusal. A topic that does not exist has no entry."""
+    """Return the settings or the refusal of each topic. A topic that does not exist has no entry."""
     results: dict[str, TopicSettings | LogctlError] = {}
     for names in topic_chunks(dict.fromkeys(topics, 1)):
         entries, failures = topic_configs(cluster, names, deadline)
@@ -243,7 +245,7 @@ def settings_from(entries: Sequence[DescribeConfigsResourceResult | CreatableTop
 
 
 def topic_chunks(partitions_by_topic: Mapping[str, int]) -> Iterator[list[str]]:
-    """The names of the topics, in parts that fit into a request."""
+    """Yield the names of the topics in chunks that each fit into a request."""
     names: list[str] = []
     total = 0
     for name, partitions in partitions_by_topic.items():
@@ -280,9 +282,9 @@ def _ask_owners(
     request: Callable[[list[Entity]], RequestMessage[ResponseT]],
     deadline: Deadline,
 ) -> Gathered[Entity, ResponseT]:
-    """By entity: the response that describes it (shared by those of one request), or why there is none.
+    """Send requests to the brokers that own the entities, and return the response or the error for each entity.
 
-    `request` makes the message for a list of entities. Entities that any broker can describe share one request; its
+    `request` builds the request for a list of entities. Entities that any broker can describe share one request, whose
     failure is raised.
     """
     shared = [entity for entity in entities if entity.broker is None]
@@ -302,8 +304,8 @@ def _ask_owners(
             answers.update(dict.fromkeys(owned, gathered.answers[node]))
         else:
             hint = "run `logctl node list` to list the brokers"
-            stranger = Unreachable(f"broker {node} is not running or does not exist", hint)
-            missing.update(dict.fromkeys(owned, gathered.missing.get(node, stranger)))
+            unknown_broker = Unreachable(f"broker {node} is not running or does not exist", hint)
+            missing.update(dict.fromkeys(owned, gathered.missing.get(node, unknown_broker)))
     return Gathered(answers, missing)
 
 
@@ -317,19 +319,23 @@ def _config(entity: Entity, entry: DescribeConfigsResourceResult) -> Config:
         sensitive=entry.is_sensitive,
         type=value_type(entry.config_type),
         documentation=entry.documentation,
-        layers=tuple(Layer(one.name, one.value, _SOURCES.get(one.source, str(one.source))) for one in entry.synonyms),
+        layers=tuple(
+            Layer(synonym.name, synonym.value, _SOURCES.get(synonym.source, str(synonym.source)))
+            for synonym in entry.synonyms
+        ),
     )
 
 
 def value_type(code: int) -> str:
-    """The word for DescribeConfigs's number of a type."""
+    """Return the name of a setting's type, given its code in DescribeConfigs."""
     return _VALUE_TYPES[code] if 0 <= code < len(_VALUE_TYPES) else "unknown"
 
 
 def existing(cluster: Cluster, kind: str, deadline: Deadline) -> list[Entity]:
-    """Every entity of a kind that has, or could have, settings of its own, as the cluster knows them.
+    """List the entities of a kind that have, or could have, settings of their own.
 
-    Groups and client metrics are known by having been configured (ListConfigResources, KIP-1142). Raises NotOffered.
+    Groups and client metrics are listed only once they were configured (ListConfigResources, KIP-1142). Raises
+    NotOffered.
     """
     if kind == "topic":
         metadata = cluster.refresh(deadline, None)
@@ -354,13 +360,16 @@ def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
     response = cluster.ask(ListConfigResourcesRequest(resource_types=[_TYPES[kind]]), deadline)
     if response.error_code:
         raise refusal("cannot list config resources", response.error_code)
-    return [one.resource_name for one in response.config_resources]
+    return [resource.resource_name for resource in response.config_resources]
 
 
 def alter_configs(
     cluster: Cluster, changes: Mapping[Entity, Alterations], deadline: Deadline, *, validate_only: bool = False
 ) -> Gathered[Entity, LogctlError | None]:
-    """Change settings (KIP-339). By entity: the refusal or None, or why its broker gave no response."""
+    """Change settings (KIP-339), and return the refusal of each entity or None.
+
+    `missing` has the entities whose broker gave no response.
+    """
     need(cluster, "IncrementalAlterConfigs", deadline)
     is_topic_config = all(entity.kind == "topic" for entity in changes)
     if validate_only and not may_validate(cluster, deadline, is_topic_config=is_topic_config):

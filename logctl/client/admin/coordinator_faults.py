@@ -42,12 +42,12 @@ CoordinatorFaults = dict[CoordinatorFault, list[int]]
 
 
 def leaders_of(metadata: Metadata, topic: str) -> dict[int, int | None]:
-    """The leader of each partition; empty for a topic that does not exist, or that the user may not describe."""
+    """Return the leader of each partition; empty if the topic does not exist or the user may not describe it."""
     return {
         partition.partition_index: partition.leader_id if partition.leader_id in metadata.brokers else None
-        for found in metadata.topics
-        if found.name == topic
-        for partition in found.partitions
+        for listed_topic in metadata.topics
+        if listed_topic.name == topic
+        for partition in listed_topic.partitions
     }
 
 
@@ -59,7 +59,10 @@ def offline_coordinators(leaders: Mapping[int, int | None]) -> CoordinatorFaults
 def group_coordinator_faults(
     cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
 ) -> CoordinatorFaults:
-    """`leaders`: of `__consumer_offsets`. `skipped`: brokers whose failure the caller reports already."""
+    """Return the partitions of `__consumer_offsets` that no coordinator serves, after a short wait for new leaders.
+
+    `leaders`: the leader of each partition. `skipped`: brokers whose failure the caller already reports.
+    """
     handover, backoff = deadline.at_most(min(_HANDOVER_S, deadline.left_s / 2)), Backoff()
     while (faults := _probe(cluster, leaders, skipped, deadline)) and not handover.expired:
         backoff.pause(handover)
@@ -90,7 +93,7 @@ def _probe(
 
 @cache
 def _probe_ids(partition_count: int) -> dict[int, str]:
-    """A group id for each partition."""
+    """Return, for each partition, a group id that hashes to that partition."""
     ids: dict[int, str] = {}
     candidates = (f"logctl-probe-{number * 2654435761:x}" for number in count())
     while len(ids) < partition_count:
@@ -100,7 +103,7 @@ def _probe_ids(partition_count: int) -> dict[int, str]:
 
 
 def listing_failures(noun: str, topic: str, faults: CoordinatorFaults) -> dict[str, LogctlError]:
-    """Why a list of groups or transactions (`noun`) is incomplete."""
+    """Return the failure that explains why a list of groups or transactions (`noun`) is incomplete, if it is."""
     if not faults:
         return {}
     reasons = "; ".join(f"{fault}: {', '.join(map(str, numbers))}" for fault, numbers in faults.items())

@@ -36,7 +36,14 @@ NOWHERE: Final = ClusterBroker(-1, Address("", 0), None)
 """The coordinator of a group until it is known."""
 
 STATES: Final = (
-    *("Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady", "Dead"),
+    "Stable",
+    "Empty",
+    "PreparingRebalance",
+    "CompletingRebalance",
+    "Assigning",
+    "Reconciling",
+    "NotReady",
+    "Dead",
     "Unknown",
 )
 """As Kafka names them; which of them there are depends on the type."""
@@ -53,9 +60,13 @@ Assignment = dict[str, tuple[int, ...]]
 
 
 class Member(NamedTuple):
-    """`assignment` is what it reads, `target` what it is to read; None if it is not reported or cannot be read.
-    `epoch` and `subscribed` are not reported by classic groups; consumer and streams groups may hold members of `kind`
-    classic meanwhile. `entry`: the member in the response, for the assignor's data of Kafka Streams."""
+    """A member of a group.
+
+    `assignment` has its current partitions, and `target` those after the rebalance; each is None if it is not reported
+    or cannot be decoded. Classic groups report neither `epoch` nor `subscribed`. During a migration, consumer and
+    streams groups may have members of `kind` classic. `entry` is the member in the response, for the assignor's data of
+    Kafka Streams.
+    """
 
     member_id: str
     instance_id: str | None
@@ -70,13 +81,16 @@ class Member(NamedTuple):
 
     @property
     def sentence(self) -> str:
-        """The member in a sentence."""
+        """The client id and the host, as messages name the member."""
         return f"{self.client_id} on {self.host.lstrip('/')}"
 
 
 class Group(NamedTuple):
-    """`assignor` is empty until there is one; epochs are reported by every type but classic. `subtopologies`: those
-    of a streams group, as in the response, with their `topology_epoch`."""
+    """The description of a group of any type.
+
+    `assignor` is empty until an assignor is chosen. Classic groups report no epochs. Only a streams group has
+    `subtopologies` and a `topology_epoch`.
+    """
 
     name: str
     kind: str
@@ -139,23 +153,30 @@ def _streams_request(names: list[str]) -> streams_group_describe.StreamsGroupDes
 def _consumer_group(group: consumer_group_describe.DescribedGroup) -> Group:
     members = tuple(_consumer_member(member) for member in group.members)
     return Group(
-        group.group_id, CONSUMER, group.group_state, _CONSUMERS, group.assignor_name, NOWHERE, members,
-        group.group_epoch, group.assignment_epoch,
-    )  # fmt: skip
+        name=group.group_id,
+        kind=CONSUMER,
+        state=group.group_state,
+        protocol_type=_CONSUMERS,
+        assignor=group.assignor_name,
+        coordinator=NOWHERE,
+        members=members,
+        epoch=group.group_epoch,
+        assignment_epoch=group.assignment_epoch,
+    )
 
 
 def _consumer_member(member: consumer_group_describe.Member) -> Member:
     regex = member.subscribed_topic_regex
     return Member(
-        member.member_id,
-        member.instance_id,
-        member.client_id,
-        member.client_host,
-        _assignment(member.assignment),
-        _assignment(member.target_assignment),
-        member.member_epoch,
-        CLASSIC if member.member_type == 0 else CONSUMER,
-        (*member.subscribed_topic_names, *([f"/{regex}/"] if regex else [])),
+        member_id=member.member_id,
+        instance_id=member.instance_id,
+        client_id=member.client_id,
+        host=member.client_host,
+        assignment=_assignment(member.assignment),
+        target=_assignment(member.target_assignment),
+        epoch=member.member_epoch,
+        kind=CLASSIC if member.member_type == 0 else CONSUMER,
+        subscribed=(*member.subscribed_topic_names, *([f"/{regex}/"] if regex else [])),
     )
 
 
@@ -169,7 +190,7 @@ def _assignment(assignment: consumer_group_describe.Assignment) -> Assignment:
 def _read_classic_groups(
     names: Sequence[str], response: describe_groups.DescribeGroupsResponse
 ) -> Iterable[GroupResult]:
-    """Before version 6 a group that does not exist is described as dead."""
+    """Yield the result for each group. A dead group counts as not found, which is its meaning before version 6."""
     for group in response.groups:
         dead = group.error_code == errors.NONE and group.group_state == "Dead" and not group.members
         code = errors.GROUP_ID_NOT_FOUND if dead else group.error_code
@@ -179,16 +200,31 @@ def _read_classic_groups(
 def classic_group(group: describe_groups.DescribedGroup) -> Group:
     members = tuple(_classic_member(member, group.protocol_type) for member in group.members)
     state, kind = group.group_state, group.protocol_type
-    return Group(group.group_id, CLASSIC, state, kind, group.protocol_data, NOWHERE, members)
+    return Group(
+        name=group.group_id,
+        kind=CLASSIC,
+        state=state,
+        protocol_type=kind,
+        assignor=group.protocol_data,
+        coordinator=NOWHERE,
+        members=members,
+    )
 
 
 def _classic_member(member: describe_groups.DescribedGroupMember, protocol_type: str) -> Member:
     held = _read_assignment(bytes(member.member_assignment)) if protocol_type == _CONSUMERS else None
-    return Member(member.member_id, member.group_instance_id, member.client_id, member.client_host, held, entry=member)
+    return Member(
+        member_id=member.member_id,
+        instance_id=member.group_instance_id,
+        client_id=member.client_id,
+        host=member.client_host,
+        assignment=held,
+        entry=member,
+    )
 
 
 def classic_subscriptions(group: Group) -> set[str]:
-    """The topics that the members of a classic group subscribe to; a subscription that cannot be decoded adds none."""
+    """Return the topics that a classic group's members subscribe to, skipping subscriptions that cannot be decoded."""
     members = group.members if group.kind == CLASSIC else ()
     return {topic for member in members for topic in _classic_subscription(member)}
 
@@ -215,7 +251,7 @@ def _classic_subscription(member: Member) -> Iterable[str]:
 
 
 def _read_assignment(data: bytes) -> Assignment | None:
-    """What consumers write to each other: a version, then the message. None when it is not that."""
+    """Decode an assignment of the consumer protocol, which begins with its version. Returns None for other data."""
     from logctl.wire.stored.consumer_protocol_assignment import ConsumerProtocolAssignment
 
     if not data:
@@ -236,15 +272,29 @@ def _read_assignment(data: bytes) -> Assignment | None:
 def _share_group(group: share_group_describe.DescribedGroup) -> Group:
     members = tuple(
         Member(
-            member.member_id, None, member.client_id, member.client_host, _assignment(member.assignment), None,
-            member.member_epoch, SHARE, tuple(member.subscribed_topic_names),
+            member_id=member.member_id,
+            instance_id=None,
+            client_id=member.client_id,
+            host=member.client_host,
+            assignment=_assignment(member.assignment),
+            target=None,
+            epoch=member.member_epoch,
+            kind=SHARE,
+            subscribed=tuple(member.subscribed_topic_names),
         )
         for member in group.members
-    )  # fmt: skip
+    )
     return Group(
-        group.group_id, SHARE, group.group_state, SHARE, group.assignor_name, NOWHERE, members, group.group_epoch,
-        group.assignment_epoch,
-    )  # fmt: skip
+        name=group.group_id,
+        kind=SHARE,
+        state=group.group_state,
+        protocol_type=SHARE,
+        assignor=group.assignor_name,
+        coordinator=NOWHERE,
+        members=members,
+        epoch=group.group_epoch,
+        assignment_epoch=group.assignment_epoch,
+    )
 
 
 # -- streams groups ----------------------------------------------------------------------------------------------------
@@ -258,29 +308,41 @@ def _streams_group(group: streams_group_describe.DescribedGroup) -> Group:
         sources[part.subtopology_id] = (*part.source_topics, *repartitioned)
     members = tuple(_streams_member(member, sources) for member in group.members)
     return Group(
-        group.group_id, STREAMS, group.group_state, STREAMS, group.assignor_name or "", NOWHERE, members,
-        group.group_epoch, group.assignment_epoch, subtopologies, group.topology.epoch if group.topology else 0,
-    )  # fmt: skip
+        name=group.group_id,
+        kind=STREAMS,
+        state=group.group_state,
+        protocol_type=STREAMS,
+        assignor=group.assignor_name or "",
+        coordinator=NOWHERE,
+        members=members,
+        epoch=group.group_epoch,
+        assignment_epoch=group.assignment_epoch,
+        subtopologies=subtopologies,
+        topology_epoch=group.topology.epoch if group.topology else 0,
+    )
 
 
 def _streams_member(member: streams_group_describe.Member, sources: Mapping[str, tuple[str, ...]]) -> Member:
     subscribed = sorted({topic for topics in sources.values() for topic in topics})
     return Member(
-        member.member_id,
-        member.instance_id,
-        member.client_id,
-        member.client_host,
-        _tasks(member.assignment, sources),
-        _tasks(member.target_assignment, sources),
-        member.member_epoch,
-        CLASSIC if member.is_classic else STREAMS,
-        tuple(subscribed),
-        member,
+        member_id=member.member_id,
+        instance_id=member.instance_id,
+        client_id=member.client_id,
+        host=member.client_host,
+        assignment=_tasks(member.assignment, sources),
+        target=_tasks(member.target_assignment, sources),
+        epoch=member.member_epoch,
+        kind=CLASSIC if member.is_classic else STREAMS,
+        subscribed=tuple(subscribed),
+        entry=member,
     )
 
 
 def _tasks(assignment: streams_group_describe.Assignment, sources: Mapping[str, tuple[str, ...]]) -> Assignment:
-    """Active task N of a subtopology reads partition N of each of its topics; a topic may have fewer."""
+    """Return the partitions that a member's active tasks read.
+
+    Task N of a subtopology reads partition N of each source topic, though a topic may have fewer partitions.
+    """
     held: dict[str, set[int]] = {}
     for task in assignment.active_tasks:
         for topic in sources.get(task.subtopology_id, ()):

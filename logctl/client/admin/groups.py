@@ -49,7 +49,7 @@ class GroupOverview(NamedTuple):
 
 
 class GroupDescriptions(NamedTuple):
-    """By name: what was described, why not, and the names that no coordinator knows."""
+    """The described groups and the failures by name, and the names of groups that do not exist."""
 
     groups: dict[str, Group]
     failures: dict[str, LogctlError]
@@ -64,7 +64,7 @@ class ListedGroups(NamedTuple):
 
 
 def list_broker_groups(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered[int, ListedGroups]:
-    """The `ListedGroups` of each broker that answers."""
+    """List the groups that each of these brokers coordinates."""
     from logctl.wire.messages.list_groups import ListGroupsRequest
 
     gathered = cluster.scatter(dict.fromkeys(brokers, ListGroupsRequest()), deadline)
@@ -81,8 +81,10 @@ def _listed(entry: ListedGroup, node_id: int) -> GroupOverview:
 
 
 def serves_groups(cluster: Cluster, kind: str, deadline: Deadline) -> bool:
-    """Whether the cluster has groups of the type SHARE or STREAMS. Brokers offer their APIs also while the feature is
-    off."""
+    """Return whether the cluster has groups of the type SHARE or STREAMS.
+
+    Brokers offer their APIs also while the feature is off.
+    """
     if newest(cluster, _API_OF_KIND[kind], deadline) < 0:
         return False
     features = cluster.ask(versions_request(), deadline).finalized_features
@@ -92,29 +94,29 @@ def serves_groups(cluster: Cluster, kind: str, deadline: Deadline) -> bool:
 def describe(
     coordinators: Coordinators, wanted: Mapping[str, GroupOverview | None], deadline: Deadline
 ) -> GroupDescriptions:
-    """Ask the coordinators about each name by the API of its type; by one after the other where that is not known."""
+    """Describe each group with the API of its type. For a group of unknown type, the APIs are tried in turn."""
     groups: dict[str, Group] = {}
     failures: dict[str, LogctlError] = {}
     missed: list[str] = []
-    open_still = [name for name, listed in wanted.items() if listed is None]
+    unresolved = [name for name, listed in wanted.items() if listed is None]
     for kind in KINDS:
         of_kind = [name for name, listed in wanted.items() if listed is not None and listed.kind.lower() == kind.name]
-        if not (of_kind or open_still) or newest(coordinators.cluster, kind.api, deadline) < 0:
+        if not (of_kind or unresolved) or newest(coordinators.cluster, kind.api, deadline) < 0:
             missed += of_kind
             continue
-        answers = coordinators.ask([*of_kind, *open_still], kind.request, kind.read, deadline, final=_NOT_OF_THIS_KIND)
+        answers = coordinators.ask([*of_kind, *unresolved], kind.request, kind.read, deadline, final=_NOT_OF_THIS_KIND)
         for name, group in answers.found.items():
             groups[name] = group._replace(coordinator=coordinators.of[name])
         failures.update(answers.failures)
         # A group listed a moment ago may have changed its type since: then the other types are asked about it too.
-        open_still = list(answers.refused)
-    return GroupDescriptions(groups, failures, [*open_still, *missed])
+        unresolved = list(answers.refused)
+    return GroupDescriptions(groups, failures, [*unresolved, *missed])
 
 
 def describe_classic(
     coordinators: Coordinators, groups: Iterable[str], deadline: Deadline, final: Sequence[int] = ()
 ) -> CoordinatorAnswers:
-    """The `Group` of each name, by DescribeGroups alone. Old brokers describe an unknown group as dead."""
+    """Return the `Group` of each name, using only DescribeGroups. Old brokers describe an unknown group as dead."""
 
     def read(_: Sequence[str], response: DescribeGroupsResponse) -> Iterable[GroupResult]:
         return (GroupResult(group.group_id, group.error_code, None, classic_group(group)) for group in response.groups)
@@ -137,7 +139,10 @@ def group_operations(cluster: Cluster, group: str, deadline: Deadline) -> int:
 
 
 def delete_group(coordinators: Coordinators, group: str, deadline: Deadline) -> LogctlError | None:
-    """Returns the refusal; a group that does not exist is no error. Raises DeadlineExceeded for an unknown outcome."""
+    """Delete a group, and return the refusal or None.
+
+    A group that does not exist is no error. Raises DeadlineExceeded if the outcome is unknown.
+    """
     from logctl.wire.messages.delete_groups import DeleteGroupsRequest
 
     def read(_: Sequence[str], response: DeleteGroupsResponse) -> Iterable[GroupResult]:
@@ -153,7 +158,7 @@ def delete_group(coordinators: Coordinators, group: str, deadline: Deadline) -> 
 def certain(
     failure: LogctlError | None, doubt: str = "whether the change to the group was applied is unknown"
 ) -> LogctlError | None:
-    """Returns the failure of a change. Raises DeadlineExceeded with `doubt` if the change may have been applied."""
+    """Return the failure of a change, or raise DeadlineExceeded with `doubt` if the change may have been applied."""
     if isinstance(failure, Unreachable | DeadlineExceeded):
         raise DeadlineExceeded(f"{failure.message}; {doubt}", failure.hint) from failure
     return failure
@@ -162,7 +167,10 @@ def certain(
 def remove_member(
     coordinators: Coordinators, kind: str, group: str, member: str, instance: str | None, deadline: Deadline
 ) -> LogctlError | None:
-    """Returns the refusal; a member that is gone is no error. Raises DeadlineExceeded for an unknown outcome."""
+    """Remove a member from its group, and return the refusal or None.
+
+    A member that has already left is no error. Raises DeadlineExceeded if the outcome is unknown.
+    """
 
     def read(_: Sequence[str], response: Message) -> Iterable[GroupResult]:
         yield GroupResult(group, leave_code(response), getattr(response, "error_message", None), True)
@@ -174,13 +182,13 @@ def remove_member(
 
 
 def leave_code(response: Any) -> int:
-    """The first error in the response to a `leave_request`."""
+    """Return the first error in the response to a `leave_request`."""
     codes = [response.error_code, *(member.error_code for member in getattr(response, "members", ()))]
     return next(filter(None, codes), errors.NONE)
 
 
 def leave_request(kind: str, group: str, member: str, instance: str | None) -> RequestMessage[Message]:
-    """The request with which a member leaves."""
+    """Build the request with which a member leaves a group of this type."""
     if kind == CLASSIC:
         from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
 

@@ -24,8 +24,10 @@ _GONE: Final = "start the fenced broker, or remove it permanently with `logctl n
 
 
 class LogDirReplica(NamedTuple):
-    """A replica in a directory. `offset_lag`: records behind the high watermark or, for a copy in the making
-    (`is_future`), behind the current one."""
+    """A replica in a log directory.
+
+    `offset_lag` counts the records behind the high watermark or, for a future replica, behind the current replica.
+    """
 
     topic: str
     partition: int
@@ -48,30 +50,32 @@ class BrokerLogDir(NamedTuple):
 
     @property
     def size_bytes(self) -> int:
-        """What its replicas take, without their indexes."""
+        """The total size of the directory's replicas, without their indexes."""
         return sum(replica.size_bytes for replica in self.replicas)
 
     @property
     def replica_count(self) -> int:
-        """How many replicas it holds, without copies in the making."""
+        """The number of replicas in the directory, without future replicas."""
         return sum(not replica.is_future for replica in self.replicas)
 
     @property
     def used_share(self) -> float | None:
-        """How much of the volume is taken, from 0 to 1; None if its size is not reported."""
+        """The used fraction of the volume, from 0 to 1; None if the volume's size is not reported."""
         if self.total_bytes is None or self.usable_bytes is None or self.total_bytes <= 0:
             return None
         return 1 - self.usable_bytes / self.total_bytes
 
     @property
     def error(self) -> str | None:
-        """Kafka's name of what is wrong with it."""
+        """Kafka's name of the directory's error, or None."""
         return None if self.failure is None else self.failure.kafka_name
 
     def offset_lag(self, place: TopicPartition) -> int:
-        """How many records the replicas of a partition in it lack together."""
+        """Return the total offset lag of a partition's replicas in this directory."""
         topic, number = place
-        return sum(one.offset_lag for one in self.replicas if one.partition == number and one.topic == topic)
+        return sum(
+            replica.offset_lag for replica in self.replicas if replica.partition == number and replica.topic == topic
+        )
 
 
 class Directories(NamedTuple):
@@ -83,16 +87,16 @@ class Directories(NamedTuple):
     brokers: tuple[int, ...] = ()
 
     def silent(self) -> set[int]:
-        """Brokers of which nothing is known, or not everything."""
-        reported = {one.broker for one in self.found if one.failure is None}
+        """Return the brokers that did not answer, or that reported a failed directory."""
+        reported = {log_dir.broker for log_dir in self.found if log_dir.failure is None}
         return {broker for broker in self.brokers if broker not in reported} | {
-            one.broker for one in self.found if one.failure is not None
+            log_dir.broker for log_dir in self.found if log_dir.failure is not None
         }
 
     def replicas(self) -> Iterator[tuple[BrokerLogDir, LogDirReplica]]:
-        for one in self.found:
-            for replica in one.replicas:
-                yield one, replica
+        for log_dir in self.found:
+            for replica in log_dir.replicas:
+                yield log_dir, replica
 
 
 def describe_log_dirs(
@@ -101,26 +105,27 @@ def describe_log_dirs(
     brokers: Collection[int] = (),
     topics: Mapping[str, Iterable[int]] | None = None,
 ) -> Directories:
-    """The directories of these brokers (all when none is named), with the replicas of these partitions (all with None).
+    """Describe the log directories of these brokers, or of all brokers if none is named.
 
-    Raises OperationFailed when one that is named is not in the cluster, and the failure when no broker answered.
+    `topics` limits the replicas to these partitions. Raises OperationFailed if a named broker is not in the cluster,
+    and a broker's failure if no broker answered.
     """
     cluster.refresh(deadline)
     wanted = sorted(set(brokers)) or sorted(cluster.brokers)
     for broker in wanted:
         if broker not in cluster.brokers:
-            known = ", ".join(str(one) for one in sorted(cluster.brokers))
+            known = ", ".join(str(node) for node in sorted(cluster.brokers))
             raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
-    found, failures = _sorted_out(log_dirs_by_broker(cluster, dict.fromkeys(wanted, topics), deadline))
+    log_dirs, failures = _log_dirs_and_failures(log_dirs_by_broker(cluster, dict.fromkeys(wanted, topics), deadline))
     if not brokers:
         failures.update(_not_serving(cluster, deadline))
-    if not found and failures:
+    if not log_dirs and failures:
         raise next(iter(failures.values()))
-    return Directories(found, failures, cluster.cluster_id, tuple(wanted))
+    return Directories(log_dirs, failures, cluster.cluster_id, tuple(wanted))
 
 
 def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
-    """Brokers that are registered and cannot be asked, where the cluster reports them."""
+    """Return a failure for each fenced broker, if the cluster reports fenced brokers."""
     from logctl.client.admin.cluster import fenced_brokers
 
     try:
@@ -135,7 +140,7 @@ def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]
 def log_dirs_by_broker(
     cluster: Cluster, topics_by_broker: Mapping[int, Mapping[str, Iterable[int]] | None], deadline: Deadline
 ) -> Gathered[int, tuple[BrokerLogDir, ...]]:
-    """By broker: its directories with the replicas of these partitions (all with None), or why there are none."""
+    """Return each broker's log directories, with the replicas of the given partitions, or of all with None."""
     from logctl.wire.messages.describe_log_dirs import DescribableLogDirTopic, DescribeLogDirsRequest
 
     requests = {
@@ -155,15 +160,19 @@ def log_dirs_by_broker(
     return Gathered(answers, missing)
 
 
-def _sorted_out(gathered: Gathered[int, tuple[BrokerLogDir, ...]]) -> tuple[list[BrokerLogDir], dict[str, LogctlError]]:
+def _log_dirs_and_failures(
+    gathered: Gathered[int, tuple[BrokerLogDir, ...]],
+) -> tuple[list[BrokerLogDir], dict[str, LogctlError]]:
     log_dirs = sorted(chain(*gathered.answers.values()), key=lambda log_dir: (log_dir.broker, log_dir.path))
     failures: dict[str, LogctlError] = {f"broker {node}": error for node, error in gathered.missing.items()}
-    failures.update((f"broker {each.broker} {each.path}", each.failure) for each in log_dirs if each.failure)
+    failures.update(
+        (f"broker {log_dir.broker} {log_dir.path}", log_dir.failure) for log_dir in log_dirs if log_dir.failure
+    )
     return log_dirs, failures
 
 
 def _log_dir(broker: int, result: DescribeLogDirsResult) -> BrokerLogDir:
-    """A directory from a DescribeLogDirsResult."""
+
     failure = None
     if result.error_code != errors.NONE:
         failure = refusal(f"broker {broker}, log directory {result.log_dir}", result.error_code)
@@ -189,14 +198,13 @@ def _known(size_bytes: int) -> int | None:
 
 
 def leader_sizes(cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
-    """How large the log of each partition is at its leader, in bytes; unknown ones are left out, since
-    this is for estimates."""
+    """Return the size in bytes of each partition's log at its leader, for estimates. Unknown sizes are left out."""
     led = {node: by_topic(own) for node, own in cluster.by_leader(places).items() if node in cluster.brokers}
-    found, _ = _sorted_out(log_dirs_by_broker(cluster, led, deadline))
+    log_dirs, _ = _log_dirs_and_failures(log_dirs_by_broker(cluster, led, deadline))
     return {
         (replica.topic, replica.partition): replica.size_bytes
-        for one in found
-        for replica in one.replicas
+        for log_dir in log_dirs
+        for replica in log_dir.replicas
         if not replica.is_future
     }
 

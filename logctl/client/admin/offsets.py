@@ -51,8 +51,11 @@ OffsetsByGroup = dict[str, dict[TopicPartition, OffsetAndMetadata]]
 
 
 class StartOffset(NamedTuple):
-    """Of a share group. `offset` is -1 before the group's first fetch. `lag`: the records from `offset` on that are not
-    finished; None if it is not reported."""
+    """A share group's start offset in a partition.
+
+    `offset` is -1 before the group's first fetch. `lag` counts the unfinished records from `offset` on, and is None if
+    it is not reported.
+    """
 
     offset: int
     lag: int | None
@@ -65,8 +68,11 @@ def fetch_entries(
     final: Sequence[int] = (),
     needed: Sequence[TopicPartition] = (),
 ) -> CoordinatorAnswers:
-    """All offsets of each group, as the topics of the response: cheaper than `fetch_offsets` for many partitions. With
-    `needed`, whose topics must be in the cluster's metadata, the offsets of other partitions may be missing."""
+    """Fetch the committed offsets of each group, and return them as the topics of the response.
+
+    This is cheaper than `fetch_offsets` for many partitions. With `needed`, whose topics must be in the cluster's
+    metadata, the offsets of other partitions may be missing.
+    """
     named = dict.fromkeys(groups, needed) if 0 < len(groups) * len(needed) <= _NAMED_AT_MOST else {}
     request = partial(_fetch_request, partitions=named, topic_ids=coordinators.cluster.topic_ids)
     together = newest(coordinators.cluster, "OffsetFetch", deadline) >= _FIRST_FETCH_OF_MANY
@@ -76,7 +82,7 @@ def fetch_entries(
 def fetch_offsets(
     cluster: Cluster, groups: Sequence[str], failures: Failures, deadline: Deadline, known: Coordinators | None = None
 ) -> OffsetsByGroup:
-    """Groups that could not be read are missing, and named in `failures`."""
+    """Fetch the committed offsets of each group. A group that cannot be read is left out, and added to `failures`."""
     coordinators, final = known or Coordinators(cluster), (errors.GROUP_ID_NOT_FOUND,)
     answers = in_parts(groups, lambda part: fetch_entries(coordinators, part, deadline, final), failures)
     ids = {topic.topic_id for topics in answers.found.values() for topic in topics if not topic.name}
@@ -88,8 +94,10 @@ def fetch_offsets(
 def stable_offsets(
     cluster: Cluster, group: str, partitions: Sequence[TopicPartition], deadline: Deadline
 ) -> dict[TopicPartition, OffsetAndMetadata]:
-    """A group's offsets in these partitions, whose topics must be in the cluster's metadata. Raises the refusal, also
-    while an open transaction has sent one of the offsets."""
+    """Return a group's offsets in these partitions, whose topics must be in the cluster's metadata.
+
+    Raises the refusal, also while an open transaction has sent one of the offsets.
+    """
 
     def read(_: Sequence[str], response: OffsetFetchResponse) -> Iterator[GroupResult]:
         result = response.groups[0] if response.groups else response
@@ -115,8 +123,11 @@ def _offsets(topics: Iterable[Any], names: Mapping[bytes, str]) -> dict[TopicPar
 def pending_offsets(
     cluster: Cluster, places: Mapping[str, Sequence[TopicPartition]], deadline: Deadline
 ) -> frozenset[tuple[str, TopicPartition]]:
-    """Group and partition of each pending offset among the `places` of each group. The topics must be in the cluster's
-    metadata. Groups that cannot be read are left out, and brokers before Apache Kafka 3.0 are not asked."""
+    """Return the group and partition of each offset among `places` that an open transaction has sent.
+
+    The topics must be in the cluster's metadata. Groups that cannot be read are left out, and brokers before Apache
+    Kafka 3.0 are not asked.
+    """
     groups = [group for group, partitions in places.items() if partitions]
     if not groups or newest(cluster, "OffsetFetch", deadline) < _FIRST_FETCH_OF_MANY:
         return frozenset()
@@ -140,8 +151,10 @@ def _fetch_request(
     *,
     stable: bool = False,
 ) -> OffsetFetchRequest:
-    """The request for the offsets of each group's `partitions`, or without any for all offsets. It has the
-    fields of all versions: up to version 7 a request is about one group."""
+    """Build the request for the offsets of each group's `partitions`, or for all offsets if `partitions` is empty.
+
+    The request has the fields of all versions: up to version 7 it names only one group.
+    """
     from logctl.wire.messages import offset_fetch as wire
 
     entries = [wire.OffsetFetchRequestGroup(group_id=group, topics=None) for group in groups]
@@ -163,16 +176,20 @@ def _fetch_results(groups: Sequence[str], response: OffsetFetchResponse) -> Iter
 
 
 def fetch_share_starts(coordinators: Coordinators, groups: Iterable[str], deadline: Deadline) -> CoordinatorAnswers:
-    """By share group and topic: the response's entries with the start offsets. A partition that could not be read has
-    -1 as its start offset and lag."""
+    """Fetch the start offsets of share groups, and return the response's entries by group and topic.
+
+    A partition that could not be read has -1 as its start offset and lag.
+    """
     return coordinators.ask(groups, _starts_request, _read_starts, deadline)
 
 
 def fetch_start_offsets(
     coordinators: Coordinators, groups: Sequence[str], failures: Failures, deadline: Deadline
 ) -> dict[str, dict[TopicPartition, StartOffset]]:
-    """The start offsets of share groups. A group with a partition that could not be read is missing, and named in
-    `failures`."""
+    """Return the start offsets of share groups.
+
+    A group with a partition that could not be read is missing, and named in `failures`.
+    """
     if groups and newest(coordinators.cluster, "DescribeShareGroupOffsets", deadline) < 0:
         failures.update((f"group {group}", lacking("DescribeShareGroupOffsets")) for group in groups)
         return {}
@@ -219,21 +236,24 @@ def commit_offsets(
     known: Coordinators | None = None,
     shares: Container[str] = (),
 ) -> set[str]:
-    """Returns the groups whose coordinator refused because they have members. No leader epoch is committed, so the
-    offsets may come from another cluster. The groups among `shares` are share groups, and get start offsets."""
+    """Commit offsets for groups, and return the groups that were refused because they have members.
+
+    No leader epoch is committed, so the offsets may come from another cluster. The groups among `shares` are share
+    groups, and get start offsets. Other errors are added to `failures`.
+    """
     if offsets:  # requests name topics by id, and the ids may not have been read over this connection
         cluster.refresh(deadline, sorted({topic for wanted in offsets.values() for topic, _ in wanted}))
 
     def request(groups: list[str]) -> RequestMessage[Message]:
         wanted = offsets[groups[0]]
-        numbers = {place: found.offset for place, found in wanted.items()}
+        numbers = {place: committed.offset for place, committed in wanted.items()}
         if groups[0] in shares:
             return _alter_request(cluster, groups[0], SHARE, numbers)
-        made = commit_request(cluster, groups[0], numbers)
-        for topic in made.topics:
+        commit = commit_request(cluster, groups[0], numbers)
+        for topic in commit.topics:
             for entry in topic.partitions:
                 entry.committed_metadata = wanted[topic.name, entry.partition_index].metadata
-        return made
+        return commit
 
     def results(groups: Sequence[str], response: Message) -> list[GroupResult]:
         return [GroupResult(groups[0], worst_code(response), None, None)]
@@ -301,7 +321,7 @@ def delete_offsets(
 def _change(
     coordinators: Coordinators, group: str, request: RequestMessage[Message], deadline: Deadline
 ) -> LogctlError | None:
-    """Send a request that is answered by topic and partition."""
+    """Send a request that changes a group's offsets, and return the first refusal or None."""
 
     def read(_: Sequence[str], response: Message) -> Iterable[GroupResult]:
         yield GroupResult(group, worst_code(response), getattr(response, "error_message", None), response)
@@ -320,7 +340,10 @@ def _change(
 def remove_members_and_commit(
     coordinators: Coordinators, group: Group, offsets: Mapping[TopicPartition, int], deadline: Deadline
 ) -> int:
-    """The error code of the commit; if the commit failed because a removal was refused, the code of that refusal."""
+    """Remove all members of a group, commit offsets directly afterwards, and return the commit's error code.
+
+    If the commit failed because a removal was refused, the code is that of the removal.
+    """
     cluster, address = coordinators.cluster, coordinators.of[group.name].address
     requests = [leave_request(entry.kind, group.name, entry.member_id, entry.instance_id) for entry in group.members]
     requests.append(_alter_request(cluster, group.name, group.kind, offsets))
@@ -330,4 +353,5 @@ def remove_members_and_commit(
         raise DeadlineExceeded(message, error.hint) from error
     *removals, commit = (gathered.answers[number] for number in range(len(requests)))
     refusals = (code for code in map(leave_code, removals) if code not in (errors.NONE, errors.UNKNOWN_MEMBER_ID))
-    return worst_code(commit) and next(refusals, worst_code(commit))
+    commit_code = worst_code(commit)
+    return errors.NONE if commit_code == errors.NONE else next(refusals, commit_code)

@@ -58,7 +58,7 @@ class OffsetsByPartition:
         self._by_topic: dict[str, array[int]] = {}
 
     def keep(self, topic: str, offsets: Mapping[int, int]) -> None:
-        """Offsets of a topic by partition."""
+        """Store the offsets of a topic, given by partition."""
         held = self._by_topic.setdefault(topic, array("q"))
         missing = max(offsets) + 1 - len(held)
         if missing > 0:
@@ -75,13 +75,13 @@ class OffsetsByPartition:
                         held[partition] = end
 
     def of(self, topic: str) -> list[int | None]:
-        """Offsets of a topic's partitions from 0 on, as far as any is known."""
+        """Return a topic's offsets in partition order, up to the last partition whose offset is known."""
         offsets: list[int | None] = list(self._by_topic.get(topic, ()))
         return [None if offset == _UNKNOWN else offset for offset in offsets] if _UNKNOWN in offsets else offsets
 
 
 class Edges(NamedTuple):
-    """`failures`: by `topic-partition` or `broker N`."""
+    """Log start offsets, last stable offsets and end offsets. `failures` is by `topic-partition` or `broker N`."""
 
     first: OffsetsByPartition
     stable: OffsetsByPartition
@@ -104,7 +104,10 @@ class _RepeatedRequest:
 
 
 class _EdgeRequests(NamedTuple):
-    """`by_leader`: by broker and edge. `without_leader`: the partitions that no request names."""
+    """The cached ListOffsets requests for some partitions.
+
+    `by_leader` is keyed by broker and kind of offset. `without_leader` has the partitions that no request names.
+    """
 
     partitions: Mapping[str, list[int]]
     by_leader: dict[tuple[int, str], tuple[Address, Any]]
@@ -112,23 +115,25 @@ class _EdgeRequests(NamedTuple):
 
 
 def edges(cluster: Cluster, wanted: Wanted, deadline: Deadline, *, first: bool = True) -> Edges:
-    """The edges of the partitions wanted; metadata of their topics must have been asked for. `first`: with the first
-    offsets."""
-    found = Edges(OffsetsByPartition(), OffsetsByPartition(), OffsetsByPartition(), {})
+    """Fetch the last stable offset and the end offset of each partition, and with `first` its log start offset.
+
+    The topics must be in the cluster's metadata.
+    """
+    offsets = Edges(OffsetsByPartition(), OffsetsByPartition(), OffsetsByPartition(), {})
     pending = {topic: sorted(numbers) for topic, numbers in wanted.items()}
     for last in (False, True):
-        again = _round(cluster, pending, found, first, deadline)
+        again = _round(cluster, pending, offsets, first, deadline)
         if not again or last or deadline.expired:
-            found.failures.update((f"{topic}-{number}", error) for (topic, number), error in again.items())
+            offsets.failures.update((f"{topic}-{number}", error) for (topic, number), error in again.items())
             break
         pending = by_topic(again)
         cluster.refresh(deadline, sorted(pending))
-    found.stable.limit_to(found.end)
-    return found
+    offsets.stable.limit_to(offsets.end)
+    return offsets
 
 
 def _round(
-    cluster: Cluster, pending: Mapping[str, list[int]], found: Edges, first: bool, deadline: Deadline
+    cluster: Cluster, pending: Mapping[str, list[int]], offsets: Edges, first: bool, deadline: Deadline
 ) -> dict[tuple[str, int], LogctlError]:
     """Ask each leader; return the partitions that may have another leader in a moment."""
     kept: _EdgeRequests | None = cluster.derived.get(_KEPT_AS)
@@ -136,21 +141,21 @@ def _round(
         kept = cluster.derived[_KEPT_AS] = _requests(cluster, pending)
     again: dict[tuple[str, int], LogctlError] = {place: leaderless([place]) for place in kept.without_leader}
     requests = {(node, what): request for (node, what), request in kept.by_leader.items() if first or what != FIRST}
-    keep = {FIRST: found.first, STABLE: found.stable, END: found.end}
+    keep = {FIRST: offsets.first, STABLE: offsets.stable, END: offsets.end}
     for (node, what), answer in _answers(cluster, requests, deadline.at_most(deadline.left_s / 2)):
         if isinstance(answer, LogctlError):
-            found.failures[f"broker {node}"] = type(answer)(
+            offsets.failures[f"broker {node}"] = type(answer)(
                 f"cannot read the partition offsets on broker {node}: {answer.message}", answer.hint
             )
         else:
-            _take(answer, keep[what], again, found.failures)
+            _take(answer, keep[what], again, offsets.failures)
     return again
 
 
 def _answers(
     cluster: Cluster, requests: Mapping[tuple[int, str], tuple[Address, ListOffsetsRequest]], deadline: Deadline
 ) -> Iterator[tuple[tuple[int, str], ListOffsetsResponse | LogctlError]]:
-    """Each response as soon as it is there, so that none is kept longer than it takes to read it."""
+    """Send the requests, and yield each response or error as it arrives, so that responses do not pile up in memory."""
     client = cluster.client
     calls = {name: client.submit(address, request) for name, (address, request) in requests.items()}
     while calls:
@@ -167,8 +172,8 @@ def _answers(
 
 
 def _requests(cluster: Cluster, partitions: Mapping[str, list[int]]) -> _EdgeRequests:
-    """Partitions that the metadata does not list are left out."""
-    found = _EdgeRequests(partitions, {}, [])
+    """Build the ListOffsets requests for each leader. Partitions that the metadata does not list are left out."""
+    requests = _EdgeRequests(partitions, {}, [])
     led: dict[int, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
     for topic, numbers in partitions.items():
         for number in numbers:
@@ -177,11 +182,11 @@ def _requests(cluster: Cluster, partitions: Mapping[str, list[int]]) -> _EdgeReq
             if leader.node_id in cluster.brokers:
                 led[leader.node_id][topic].append(number)
             else:
-                found.without_leader.append((topic, number))
+                requests.without_leader.append((topic, number))
     for node, topics in led.items():
         for what in _ASKED:
-            found.by_leader[node, what] = cluster.address(node), _RepeatedRequest(_request(topics, what))
-    return found
+            requests.by_leader[node, what] = cluster.address(node), _RepeatedRequest(_request(topics, what))
+    return requests
 
 
 def _request(topics: Mapping[str, list[int]], what: str) -> ListOffsetsRequest:
@@ -235,26 +240,29 @@ class OffsetsAndTimestamps(NamedTuple):
 def spots_at(
     cluster: Cluster, places: Iterable[TopicPartition], timestamp: int, committed: bool, deadline: Deadline
 ) -> OffsetsAndTimestamps:
-    """The spot at a timestamp, or at a special one, in each partition. Moved leaders are followed for a few seconds."""
+    """Look up each partition's offset at a timestamp, which may be a special timestamp such as LATEST.
+
+    A partition whose leader has moved is retried for a few seconds.
+    """
     spots = OffsetsAndTimestamps({}, {})
     left = list(places)
     patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
     while left:
-        trouble: dict[TopicPartition, LogctlError] = {}
+        retriable: dict[TopicPartition, LogctlError] = {}
         grouped = cluster.by_leader(left)
-        trouble.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
+        retriable.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
         asked = dict.fromkeys(left, timestamp)
         requests = {node: offsets_request(led, asked, committed, deadline) for node, led in grouped.items()}
         gathered = cluster.scatter(requests, patience)
         for node, error in gathered.missing.items():
-            trouble.update(dict.fromkeys(grouped[node], error))
+            retriable.update(dict.fromkeys(grouped[node], error))
         for response in gathered.answers.values():
-            _take_spots(response, spots, trouble)
-        left = [place for place in left if place in trouble]
+            _take_spots(response, spots, retriable)
+        left = [place for place in left if place in retriable]
         if left:
             backoff.pause(patience)
         if left and patience.expired:
-            spots.failures.update(trouble)
+            spots.failures.update(retriable)
             break
         if left:
             cluster.refresh(deadline, {topic for topic, _ in left})
@@ -262,7 +270,7 @@ def spots_at(
 
 
 def _take_spots(
-    response: ListOffsetsResponse, spots: OffsetsAndTimestamps, trouble: dict[TopicPartition, LogctlError]
+    response: ListOffsetsResponse, spots: OffsetsAndTimestamps, retriable: dict[TopicPartition, LogctlError]
 ) -> None:
     for topic in response.topics:
         for entry in topic.partitions:
@@ -270,4 +278,4 @@ def _take_spots(
             if entry.error_code == errors.NONE:
                 spots.found[place] = OffsetAndTimestamp(entry.offset, entry.timestamp, entry.leader_epoch)
                 continue
-            (trouble if may_pass(entry.error_code) else spots.failures)[place] = read_refusal(place, entry.error_code)
+            (retriable if may_pass(entry.error_code) else spots.failures)[place] = read_refusal(place, entry.error_code)

@@ -25,7 +25,7 @@ _MOVED: Final = frozenset((errors.NOT_LEADER_OR_FOLLOWER, errors.LEADER_NOT_AVAI
 def under_way(
     cluster: Cluster, partitions: Iterable[TopicPartition] | None, deadline: Deadline
 ) -> dict[TopicPartition, PartitionReassignment]:
-    """The running reassignments of these partitions, or of all with None. Raises the refusal."""
+    """Return the running reassignments of these partitions, or of all with None. Raises the refusal."""
     from logctl.wire.messages import list_partition_reassignments as wire
 
     need(cluster, "ListPartitionReassignments", deadline)
@@ -74,7 +74,7 @@ def _reassigned(
 def elect_leaders(
     cluster: Cluster, election_type: int, partitions: Sequence[TopicPartition], deadline: Deadline
 ) -> PartitionOutcomes:
-    """Returns the refusal of each partition or None. A partition that needs no election is no error."""
+    """Elect leaders, and return the refusal of each partition or None. An election that is not needed is no error."""
     from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
 
     topics = [TopicPartitions(*topic) for topic in by_topic(partitions).items()]

@@ -62,7 +62,10 @@ class Quorum(NamedTuple):
 
 
 def describe_quorum(cluster: Cluster, deadline: Deadline) -> Quorum:
-    """Raises NotOffered, and OperationFailed when there is no leader by the deadline."""
+    """Return the metadata quorum as its leader describes it, retrying during an election.
+
+    Raises NotOffered, and OperationFailed if there is no leader by the deadline.
+    """
     from logctl.wire.messages.describe_quorum import (
         DescribeQuorumRequest,
         DescribeQuorumRequestPartitionData,
@@ -103,31 +106,31 @@ def _message(response: DescribeQuorumResponse) -> str | None:
 
 
 def quorum_from(response: DescribeQuorumResponse) -> Quorum:
-    """The quorum from a DescribeQuorumResponse without errors."""
+    """Return the quorum from a DescribeQuorumResponse without errors."""
     [partition] = response.topics[0].partitions
-    leader = next((one for one in partition.current_voters if one.replica_id == partition.leader_id), None)
+    leader = next((replica for replica in partition.current_voters if replica.replica_id == partition.leader_id), None)
     return Quorum(
         leader_id=partition.leader_id if partition.leader_id >= 0 else None,
         leader_epoch=partition.leader_epoch,
         high_watermark=partition.high_watermark,
-        voters=tuple(_replica(one, leader) for one in partition.current_voters),
-        observers=tuple(_replica(one, leader) for one in partition.observers),
+        voters=tuple(_replica(replica, leader) for replica in partition.current_voters),
+        observers=tuple(_replica(replica, leader) for replica in partition.observers),
         addresses={
-            node.node_id: ", ".join(f"{one.name}://{one.host}:{one.port}" for one in node.listeners)
+            node.node_id: ", ".join(f"{listener.name}://{listener.host}:{listener.port}" for listener in node.listeners)
             for node in response.nodes
         },
     )
 
 
-def _replica(one: ReplicaState, leader: ReplicaState | None) -> QuorumReplica:
-    end, caught_up_ms = _known(one.log_end_offset), _known(one.last_caught_up_timestamp)
+def _replica(replica: ReplicaState, leader: ReplicaState | None) -> QuorumReplica:
+    end, caught_up_ms = _known(replica.log_end_offset), _known(replica.last_caught_up_timestamp)
     leader_end = None if leader is None else _known(leader.log_end_offset)
     leader_ms = None if leader is None else _known(leader.last_caught_up_timestamp)
     return QuorumReplica(
-        node_id=one.replica_id,
-        directory_id=None if one.replica_directory_id == ZERO_UUID else uuid_text(one.replica_directory_id),
+        node_id=replica.replica_id,
+        directory_id=None if replica.replica_directory_id == ZERO_UUID else uuid_text(replica.replica_directory_id),
         end_offset=end,
-        fetched_ms=_known(one.last_fetch_timestamp),
+        fetched_ms=_known(replica.last_fetch_timestamp),
         caught_up_ms=caught_up_ms,
         behind_records=_behind(leader_end, end),
         behind_ms=_behind(leader_ms, caught_up_ms),
@@ -154,7 +157,7 @@ def add_raft_voter(
 
 
 def remove_raft_voter(cluster: Cluster, node_id: int, directory_id: bytes, deadline: Deadline) -> LogctlError | None:
-    """Returns the refusal; a node without a vote is no error."""
+    """Remove a voter from the quorum, and return the refusal or None. A node that is no voter is no error."""
     from logctl.wire.messages.remove_raft_voter import RemoveRaftVoterRequest
 
     response = cluster.ask(RemoveRaftVoterRequest(cluster.cluster_id, node_id, directory_id), deadline)

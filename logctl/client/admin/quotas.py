@@ -16,7 +16,7 @@ _DEFAULT_MATCH: Final = 1
 
 
 class ObservedRate(NamedTuple):
-    """What a broker has counted. `pause_ms`: how long the client has to pause now."""
+    """A client's rate as one broker measures it. `pause_ms` is the client's current throttle time."""
 
     broker: int
     rate: float
@@ -26,7 +26,7 @@ class ObservedRate(NamedTuple):
 def describe_quotas(
     cluster: Cluster, deadline: Deadline, default_of: str | None = None
 ) -> dict[QuotaEntity, dict[str, float]] | LogctlError:
-    """The limits of every entity, or only of the default of usage entity type; or the refusal."""
+    """Return the quota limits of every entity, or the refusal. `default_of` selects one entity type's default."""
     from logctl.wire.messages.describe_client_quotas import ComponentData, DescribeClientQuotasRequest
 
     components = [ComponentData(default_of, _DEFAULT_MATCH, None)] if default_of else []
@@ -66,8 +66,10 @@ def alter_quota(
 def quota_usage(
     cluster: Cluster, names: Names, deadline: Deadline
 ) -> tuple[dict[str, ObservedRate], dict[str, LogctlError]]:
-    """The highest rate of all brokers for each limit, and why a broker has not answered. Nothing where the cluster
-    cannot report it."""
+    """Return the highest rate of any broker for each limit, and the failures by broker.
+
+    Both are empty if the cluster does not report quota usage.
+    """
     from logctl.wire.messages.describe_quota_usage import DescribeQuotaUsageRequest
 
     if not cluster.offers("DescribeQuotaUsage"):

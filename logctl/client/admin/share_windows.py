@@ -49,8 +49,11 @@ class ReportedWindow(NamedTuple):
 
 
 class StoredFront(NamedTuple):
-    """`offset`: the first record from the stored start offset `start` on that is not stored as finished. Unless
-    `is_exact`, that record may be finished all the same."""
+    """The first unfinished record of a partition, according to a share group's stored state.
+
+    `offset`: the first record from the stored start offset `start` on that is not stored as finished. Unless
+    `is_exact`, that record may be finished all the same.
+    """
 
     start: int
     offset: int
@@ -74,7 +77,10 @@ class ShareReport(NamedTuple):
     has_all_counts: bool = False
 
     def given_up_in(self, partition: TopicPartition) -> GivenUp | None:
-        """Return None if no broker reports such records, but some broker's count is unknown."""
+        """Return the partition's count of records that reached the delivery limit.
+
+        Returns None if no broker reports such records, but some broker's count is unknown.
+        """
         return self.given_up.get(partition, GivenUp() if self.has_all_counts else None)
 
 
@@ -128,7 +134,17 @@ def _front(entry: PartitionFront) -> StoredFront:
 
 def _window(entry: PartitionWindow) -> ReportedWindow:
     return ReportedWindow(
-        entry.start_offset, entry.end_offset, entry.record_limit, entry.acquired, entry.available, entry.archiving,
-        entry.redelivered, entry.finished, entry.deliveries, entry.redeliveries, _STATES.get(entry.front_state),
-        entry.front_delivery_count, entry.front_member_id,
-    )  # fmt: skip
+        start=entry.start_offset,
+        end=entry.end_offset,
+        limit=entry.record_limit,
+        acquired=entry.acquired,
+        available=entry.available,
+        archiving=entry.archiving,
+        redelivered=entry.redelivered,
+        finished=entry.finished,
+        deliveries=entry.deliveries,
+        redeliveries=entry.redeliveries,
+        front_state=_STATES.get(entry.front_state),
+        front_delivery_count=entry.front_delivery_count,
+        front_member_id=entry.front_member_id,
+    )

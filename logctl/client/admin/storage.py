@@ -29,7 +29,7 @@ class ReplicaResults(NamedTuple, Generic[AnswerT]):
 def describe_compaction(
     cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline
 ) -> ReplicaResults[CompactionPartition]:
-    """By broker and partition: the response's entry for each replica of these topics, or of all compacted ones."""
+    """Return the compaction state of each replica of these topics, or of all compacted topics with None."""
     from logctl.wire.messages.describe_compaction import DescribeCompactionRequest
 
     request = DescribeCompactionRequest(None if topics is None else list(topics))
@@ -46,7 +46,7 @@ def describe_compaction(
 def compact_partitions(
     cluster: Cluster, partitions: Iterable[TopicPartition], deadline: Deadline
 ) -> ReplicaResults[CompactPartitionsPartitionResult]:
-    """Have every replica of these partitions cleaned. By broker and partition: the response's entry."""
+    """Ask every broker to compact its replicas of these partitions, and return the result for each replica."""
     from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
 
     topics = [CompactPartitionsTopic(*topic) for topic in by_topic(partitions).items()]
@@ -64,7 +64,7 @@ def compact_partitions(
 def describe_damage(
     cluster: Cluster, addresses: Mapping[int, Address], deadline: Deadline
 ) -> Gathered[int, DescribeDamageResponse]:
-    """The response of each broker. Brokers are named by address, because the metadata lacks fenced ones."""
+    """Ask each broker for its damaged logs. Brokers are given by address, because metadata omits fenced brokers."""
     requests = {node: (address, damage_request()) for node, address in addresses.items()}
     return cluster.client.scatter(requests, deadline)
 
@@ -72,7 +72,7 @@ def describe_damage(
 def describe_tiered_storage(
     cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline
 ) -> Gathered[int, DescribeTieredStorageResponse]:
-    """The response of each broker, with the replicas of these topics, or of all tiered ones."""
+    """Ask each broker for the tiering state of its replicas of these topics, or of all tiered topics with None."""
     from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageRequest
 
     request = DescribeTieredStorageRequest(topics=None if topics is None else list(topics))

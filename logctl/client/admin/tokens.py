@@ -37,7 +37,7 @@ _HINTS: Final = {
 
 
 class DelegationToken(NamedTuple):
-    """`hmac` is the token's secret. `requester`: None if the cluster does not report it."""
+    """A delegation token. `hmac` is its secret. `requester` is None if the cluster does not report it."""
 
     token_id: str
     hmac: bytes
@@ -50,7 +50,7 @@ class DelegationToken(NamedTuple):
 
 
 def list_tokens(cluster: Cluster, deadline: Deadline) -> dict[str, DelegationToken]:
-    """The tokens that the user may see, by id."""
+    """Return the tokens that the user may see, by id."""
     from logctl.wire.messages.describe_delegation_token import DescribeDelegationTokenRequest
 
     response = _ask(cluster, DescribeDelegationTokenRequest(owners=None), deadline)
@@ -74,7 +74,7 @@ def _token(token: DescribedDelegationToken) -> DelegationToken:
 def create_token(
     cluster: Cluster, owner: str | None, renewers: Iterable[str], lifetime_ms: int, deadline: Deadline
 ) -> tuple[str, bytes]:
-    """Returns the new token's id and secret. Without an `owner` the token is the user's own."""
+    """Create a delegation token, and return its id and secret. Without an `owner` the token is the user's own."""
     from logctl.wire.messages.create_delegation_token import CreatableRenewers, CreateDelegationTokenRequest
 
     principals = [CreatableRenewers(*principal.split(":", 1)) for principal in renewers]

@@ -33,7 +33,7 @@ _DELETES_BY_ID: Final = 6
 
 
 class TopicCreation(NamedTuple):
-    """-1 means the cluster's default. `assignment` lists the replicas of each partition."""
+    """A topic to create. A count of -1 means the cluster's default. `assignment` lists each partition's replicas."""
 
     name: str
     partitions: int
@@ -43,7 +43,7 @@ class TopicCreation(NamedTuple):
 
 
 class CreatedTopic(NamedTuple):
-    """`settings` has no values, and the counts are -1, if the cluster does not report them."""
+    """A topic as it was created. `settings` is empty, and the counts are -1, if the cluster does not report them."""
 
     replication_factor: int
     settings: TopicSettings
@@ -63,6 +63,11 @@ def create_topics(
     validate_only: bool = False,
     retry: bool = True,
 ) -> dict[str, CreatedTopic | LogctlError]:
+    """Create topics with as many CreateTopics requests as needed, and return each topic or its refusal by name.
+
+    The refusal is ExistsAfterRepeat if an earlier copy of the request may have created the topic. Raises the errors of
+    `Cluster.ask`, such as Unreachable, and DeadlineExceeded if the outcome is unknown.
+    """
     from logctl.wire.messages import create_topics as wire
 
     if validate_only and not may_validate(cluster, deadline):
@@ -97,7 +102,7 @@ def _after_repeat(refused: LogctlError) -> ExistsAfterRepeat:
 
 
 def pending_deletions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, LogctlError]:
-    """A refusal for each topic that is marked for deletion in ZooKeeper, among `names` that the metadata lacks.
+    """Return a refusal for each topic that is marked for deletion in ZooKeeper, among `names` that the metadata lacks.
 
     Such a name stays taken until every broker has removed its replicas. Only a validation of its creation shows that.
     """
@@ -139,7 +144,7 @@ def create_partitions(
 
 
 def _has_grown_to(cluster: Cluster, name: str, total: int, deadline: Deadline) -> bool:
-    """Whether the topic has exactly `total` partitions, once the broker has caught up with the controller."""
+    """Return whether the topic has exactly `total` partitions, once the broker has caught up with the controller."""
     patience, backoff = deadline.at_most(CATCH_UP_S), Backoff()
     while (count := len(cluster.refresh(deadline, [name]).topics[0].partitions)) < total and not patience.expired:
         backoff.pause(patience)
@@ -176,7 +181,7 @@ def delete_topic_by_id(cluster: Cluster, name: str, topic_id: bytes, deadline: D
 
 
 def _deletion_request(topic_ids: Mapping[str, bytes], deadline: Deadline) -> DeleteTopicsRequest:
-    """The request for these topics; those with ZERO_UUID are deleted by name."""
+    """Build the DeleteTopics request. Topics with ZERO_UUID are deleted by name."""
     from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 
     topics = [DeleteTopicState(name if uuid == ZERO_UUID else None, uuid) for name, uuid in topic_ids.items()]
@@ -186,8 +191,10 @@ def _deletion_request(topic_ids: Mapping[str, bytes], deadline: Deadline) -> Del
 def describe_topic_partitions(
     cluster: Cluster, names: Iterable[str], deadline: Deadline
 ) -> Iterator[list[DescribeTopicPartitionsResponseTopic]]:
-    """Topics as in Metadata, with their eligible leader replicas (KIP-966); all when none is named. Yields them page
-    by page, each topic whole, and leaves out topics with an error."""
+    """Yield pages of topics with their eligible leader replicas (KIP-966); all topics if none is named.
+
+    No topic is split between pages. Topics with an error are left out.
+    """
     from logctl.wire.messages import describe_topic_partitions as wire
 
     request = wire.DescribeTopicPartitionsRequest([*map(wire.TopicRequest, sorted(names))], _PARTITIONS_PER_PAGE)

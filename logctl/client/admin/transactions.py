@@ -61,8 +61,11 @@ class TransactionOverview(NamedTuple):
 
 
 class TransactionDescription(NamedTuple):
-    """`start_ms`: of the last transaction, -1 when there was none; `places`: the partitions in it that have no marker
-    yet."""
+    """The state of a transactional id at its coordinator.
+
+    `start_ms` is the start of the last transaction, or -1 if there was none. `places` are the transaction's partitions
+    that have no marker yet.
+    """
 
     transactional_id: str
     coordinator: int
@@ -89,8 +92,10 @@ class FoundTransactions(NamedTuple):
 
 
 def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> FoundTransactions:
-    """The transactional ids that the brokers coordinate. A broker ignores a filter that it does not know. Raises
-    NotOffered."""
+    """List the transactional ids that the brokers coordinate.
+
+    A broker ignores a filter that its version lacks. Raises NotOffered.
+    """
     from logctl.wire.messages.list_transactions import ListTransactionsRequest
 
     need(cluster, "ListTransactions", deadline)
@@ -101,33 +106,35 @@ def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> F
         duration_filter=-1 if wanted.longer_than_ms is None else wanted.longer_than_ms,
         transactional_id_pattern=wanted.pattern,
     )
-    found = FoundTransactions([], {})
+    listing = FoundTransactions([], {})
     backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
     left = set(cluster.brokers)
     while left:
         gathered = cluster.scatter(dict.fromkeys(sorted(left), request), deadline)
-        if not (found.transactions or found.failures):
+        if not (listing.transactions or listing.failures):
             gathered.some()
-        found.failures.update({f"broker {node}": error for node, error in gathered.missing.items()})
+        listing.failures.update({f"broker {node}": error for node, error in gathered.missing.items()})
         loading = {node for node, answer in gathered.answers.items() if answer.error_code in COME_AGAIN}
         last = patience.expired
         for node, answer in gathered.answers.items():
             if node not in loading or last:
-                _take_list(node, answer, found)
+                _take_list(node, answer, listing)
         left = set() if last else loading
         if left:
             backoff.pause(patience)
-    found.failures.update(listing_failures("transactions", TRANSACTIONS_TOPIC, offline))
-    found.transactions.sort()
-    return found
+    listing.failures.update(listing_failures("transactions", TRANSACTIONS_TOPIC, offline))
+    listing.transactions.sort()
+    return listing
 
 
-def _take_list(node: int, answer: ListTransactionsResponse, found: FoundTransactions) -> None:
+def _take_list(node: int, answer: ListTransactionsResponse, listing: FoundTransactions) -> None:
     if answer.error_code:
-        found.failures[f"broker {node}"] = refusal(f"cannot list the transactions of broker {node}", answer.error_code)
+        listing.failures[f"broker {node}"] = refusal(
+            f"cannot list the transactions of broker {node}", answer.error_code
+        )
         return
     for state in answer.transaction_states:
-        found.transactions.append(
+        listing.transactions.append(
             TransactionOverview(state.transactional_id, node, state.producer_id, state.transaction_state)
         )
 
@@ -136,30 +143,30 @@ def _take_list(node: int, answer: ListTransactionsResponse, found: FoundTransact
 
 
 def describe_transactions(cluster: Cluster, ids: Iterable[str], deadline: Deadline) -> FoundTransactions:
-    """What the coordinators know of these transactional ids. Raises NotOffered."""
+    """Describe each transactional id at its coordinator. Raises NotOffered."""
     need(cluster, "DescribeTransactions", deadline)
-    found = FoundTransactions([], {})
+    described = FoundTransactions([], {})
     left = list(dict.fromkeys(ids))
     backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
     while left:
-        trouble: dict[str, LogctlError] = {}
+        retriable: dict[str, LogctlError] = {}
         need(cluster, "FindCoordinator", deadline)
-        where = find_coordinators(cluster, TRANSACTION, left, trouble, found.failures, deadline)
-        _ask_coordinators(cluster, where, trouble, found, deadline)
-        if not trouble or patience.expired:
-            found.failures.update(trouble)
+        where = find_coordinators(cluster, TRANSACTION, left, retriable, described.failures, deadline)
+        _ask_coordinators(cluster, where, retriable, described, deadline)
+        if not retriable or patience.expired:
+            described.failures.update(retriable)
             break
-        left = list(trouble)
+        left = list(retriable)
         backoff.pause(patience)
-    found.transactions.sort()
-    return found
+    described.transactions.sort()
+    return described
 
 
 def _ask_coordinators(
     cluster: Cluster,
     where: Mapping[str, ClusterBroker],
-    trouble: dict[str, LogctlError],
-    found: FoundTransactions,
+    retriable: dict[str, LogctlError],
+    described: FoundTransactions,
     deadline: Deadline,
 ) -> None:
 
@@ -169,22 +176,22 @@ def _ask_coordinators(
     requests = {broker: (broker.address, _describe_request(keys)) for broker, keys in by_broker.items()}
     gathered = cluster.client.scatter(requests, deadline)
     for broker, error in gathered.missing.items():
-        found.failures.update(dict.fromkeys(by_broker[broker], error))
+        described.failures.update(dict.fromkeys(by_broker[broker], error))
     for broker, answer in gathered.answers.items():
         for state in answer.transaction_states:
-            _take_description(broker.node_id, state, trouble, found)
+            _take_description(broker.node_id, state, retriable, described)
 
 
 def _take_description(
-    node: int, state: TransactionState, trouble: dict[str, LogctlError], found: FoundTransactions
+    node: int, state: TransactionState, retriable: dict[str, LogctlError], described: FoundTransactions
 ) -> None:
     key = state.transactional_id
     if state.error_code:
         error = refusal(f"cannot describe transactional id {key}", state.error_code)
-        (trouble if state.error_code in COME_AGAIN else found.failures)[key] = error
+        (retriable if state.error_code in COME_AGAIN else described.failures)[key] = error
         return
     places = tuple(sorted((topic.topic, number) for topic in state.topics for number in topic.partitions))
-    found.transactions.append(
+    described.transactions.append(
         TransactionDescription(
             key,
             node,
@@ -205,7 +212,7 @@ def _describe_request(ids: list[str]) -> DescribeTransactionsRequest:
 
 
 def ids_may_be_hidden(cluster: Cluster, deadline: Deadline) -> bool:
-    """A coordinator omits the transactional ids that the user may not describe, as if it did not know them."""
+    """Return whether listings may omit transactional ids, because the user may not describe every id."""
     [probe] = cluster.ask(_describe_request([_PROBE_ID]), deadline).transaction_states
     return probe.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 
@@ -237,32 +244,32 @@ class Producers(NamedTuple):
 def producers_of(
     cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline, broker: int | None = None
 ) -> Producers:
-    """The producers in the state of the partitions' leaders, or in that of `broker`, a replica of all of them.
+    """Describe the active producers of partitions at their leaders, or at `broker`, which must hold every partition.
 
     Raises NotOffered.
     """
     need(cluster, "DescribeProducers", deadline)
-    found = Producers([], {})
+    producers = Producers([], {})
     left = sorted(places)
     backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
     while left:
         grouped = cluster.by_leader(left) if broker is None else {broker: left}
-        trouble: dict[TopicPartition, LogctlError] = {place: leaderless([place]) for place in grouped.pop(-1, [])}
+        retriable: dict[TopicPartition, LogctlError] = {place: leaderless([place]) for place in grouped.pop(-1, [])}
         gathered = cluster.scatter({node: _producers_request(some) for node, some in grouped.items()}, deadline)
         for node, error in gathered.missing.items():
-            found.failures.update(dict.fromkeys(grouped[node], error))
+            producers.failures.update(dict.fromkeys(grouped[node], error))
         for answer in gathered.answers.values():
-            _take_producers(answer, found, trouble)
-        left = list(trouble)
+            _take_producers(answer, producers, retriable)
+        left = list(retriable)
         if left:
             backoff.pause(patience)
         if left and patience.expired:
-            found.failures.update(trouble)
+            producers.failures.update(retriable)
             break
         if left:
             cluster.refresh(deadline, {topic for topic, _ in left})
-    found.states.sort()
-    return found
+    producers.states.sort()
+    return producers
 
 
 def _producers_request(places: Iterable[TopicPartition]) -> DescribeProducersRequest:
@@ -272,7 +279,7 @@ def _producers_request(places: Iterable[TopicPartition]) -> DescribeProducersReq
 
 
 def _take_producers(
-    answer: DescribeProducersResponse, found: Producers, trouble: dict[TopicPartition, LogctlError]
+    answer: DescribeProducersResponse, producers: Producers, retriable: dict[TopicPartition, LogctlError]
 ) -> None:
     for topic in answer.topics:
         for entry in topic.partitions:
@@ -280,26 +287,26 @@ def _take_producers(
             if entry.error_code:
                 subject = f"cannot describe the producers of partition {place[1]} of {place[0]}"
                 error = refusal(subject, entry.error_code, entry.error_message)
-                (trouble if errors.describe(entry.error_code).retriable else found.failures)[place] = error
+                (retriable if errors.describe(entry.error_code).retriable else producers.failures)[place] = error
                 continue
-            found.states.extend(
+            producers.states.extend(
                 ProducerState(
                     place,
-                    one.producer_id,
-                    one.producer_epoch,
-                    one.last_sequence,
-                    one.last_timestamp,
-                    one.coordinator_epoch,
-                    one.current_txn_start_offset,
+                    producer.producer_id,
+                    producer.producer_epoch,
+                    producer.last_sequence,
+                    producer.last_timestamp,
+                    producer.coordinator_epoch,
+                    producer.current_txn_start_offset,
                 )
-                for one in entry.active_producers
+                for producer in entry.active_producers
             )
 
 
 def write_abort_marker(
     cluster: Cluster, place: TopicPartition, producer: Mapping[str, Any], deadline: Deadline
 ) -> LogctlError | None:
-    """Have the leader of a partition write the abort marker of a producer; None when it did."""
+    """Ask a partition's leader to write a producer's abort marker, and return the refusal or None."""
     from logctl.wire.messages.write_txn_markers import WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest
 
     marker = WritableTxnMarker(

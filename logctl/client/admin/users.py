@@ -21,7 +21,7 @@ _SALT_BYTES: Final = 24
 
 
 class User(NamedTuple):
-    """`mechanisms`: mechanism -> iterations of its key derivation."""
+    """A SCRAM user. `mechanisms` has the iteration count of each mechanism."""
 
     name: str
     mechanisms: dict[str, int]
@@ -38,7 +38,7 @@ class FoundUsers(NamedTuple):
 
 
 def list_users(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None = None) -> FoundUsers:
-    """The users of these names that exist; all of them with None. Raises OperationFailed, AccessDenied."""
+    """List the SCRAM users with these names, or all users with None. Raises OperationFailed and AccessDenied."""
     from logctl.wire.messages.describe_user_scram_credentials import DescribeUserScramCredentialsRequest, UserName
 
     need(cluster, "DescribeUserScramCredentials", deadline)
@@ -46,14 +46,14 @@ def list_users(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None
     response = cluster.ask(DescribeUserScramCredentialsRequest(users=wanted), deadline)
     if response.error_code != errors.NONE:
         raise refusal("cannot list the SCRAM users", response.error_code, response.error_message)
-    found = FoundUsers([], {})
-    for result in sorted(response.results, key=lambda one: one.user):
+    listing = FoundUsers([], {})
+    for result in sorted(response.results, key=lambda result: result.user):
         if result.error_code == errors.NONE:
-            infos = sorted(result.credential_infos, key=lambda one: one.mechanism)
-            found.users.append(User(result.user, {_mechanism(one.mechanism): one.iterations for one in infos}))
+            infos = sorted(result.credential_infos, key=lambda info: info.mechanism)
+            listing.users.append(User(result.user, {_mechanism(info.mechanism): info.iterations for info in infos}))
         elif result.error_code != errors.RESOURCE_NOT_FOUND:
-            found.failures[result.user] = refusal(f"user {result.user}", result.error_code, result.error_message)
-    return found
+            listing.failures[result.user] = refusal(f"user {result.user}", result.error_code, result.error_message)
+    return listing
 
 
 def _mechanism(number: int) -> str:
@@ -80,5 +80,5 @@ def alter_password(
 
 
 def salted_password(mechanism: str, password: str, salt: bytes, iterations: int) -> bytes:
-    """RFC 5802's Hi(): what Kafka keeps instead of the password. As Kafka does, the text is taken as it is (UTF-8)."""
+    """Compute the salted password, Hi() of RFC 5802. As in Kafka, the text is UTF-8 without normalization."""
     return hashlib.pbkdf2_hmac(_HASHES[mechanism], password.encode(), salt, iterations)
