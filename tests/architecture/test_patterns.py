@@ -8,7 +8,11 @@ from support.syntax_trees import IN_ONE_WORKER, nodes_of
 pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 OWNERS = {"logctl/common/patterns.py", "logctl/common/regex_spelling.py"}
-OF_FILE_NAMES = {"logctl/admin/contexts/ssh_config.py"}
+OF_FILE_NAMES = {
+    "logctl/admin/contexts/ssh_config.py",
+    "logctl/admin/remote/scripts/builds.py",
+    "logctl/admin/remote/scripts/survey.py",
+}
 
 
 def test_no_other_module_imports_a_matcher():
