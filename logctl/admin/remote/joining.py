@@ -54,7 +54,7 @@ def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str
     name, host, port = awaited["broker"]
     backoff = Backoff()
     while not is_listening(host, port):
-        if _succeeds(nodes, name, ["python3", "-c", script_text("connect"), host, str(port)]) and not is_listening(
+        if _succeeds(nodes, name, ["python3", "-c", script_text("reach"), host, str(port)]) and not is_listening(
             host, port
         ):
             return False
