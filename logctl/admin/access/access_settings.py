@@ -26,10 +26,10 @@ class AuthorizerSettings(NamedTuple):
 
 def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
     """The authorizer's settings on one of the brokers, as far as it shows them."""
-    found = _broker_settings(cluster, deadline, [SUPER_USERS, ALLOW_WITHOUT_ACL])
-    if found is None:
+    settings = _broker_settings(cluster, deadline, [SUPER_USERS, ALLOW_WITHOUT_ACL])
+    if settings is None:
         return AuthorizerSettings(None, None)
-    users, default = found.get(SUPER_USERS, ""), found.get(ALLOW_WITHOUT_ACL, "false")
+    users, default = settings.get(SUPER_USERS, ""), settings.get(ALLOW_WITHOUT_ACL, "false")
     return AuthorizerSettings(
         None if users is None else frozenset(name.strip() for name in users.split(";") if name.strip()),
         None if default is None else default.strip().lower() == "true",
@@ -38,8 +38,8 @@ def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
 
 def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None:
     """The SASL mechanisms that are enabled for any listener; None when the broker does not show them."""
-    found = _broker_settings(cluster, deadline, None) or {}
-    lists = [value for name, value in found.items() if name.endswith("sasl.enabled.mechanisms")]
+    settings = _broker_settings(cluster, deadline, None) or {}
+    lists = [value for name, value in settings.items() if name.endswith("sasl.enabled.mechanisms")]
     if not lists or None in lists:
         return None
     return sorted({name.strip().upper() for names in lists if names for name in names.split(",")})

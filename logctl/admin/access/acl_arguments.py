@@ -26,23 +26,23 @@ def principals_of(principal: Names, deny_principal: Names, host: Names, deny_hos
     patterns, for host names and for a host without a principal of its permission."""
     principals = [tuple(name.strip() for name in names) for names in (principal, deny_principal)]
     hosts = [tuple(java_spelling(name.strip()) for name in names) for names in (host, deny_host)]
-    found = PrincipalsAndHosts(*principals, *hosts)
-    check_literal(found.allowed + found.denied, found.allowed_hosts + found.denied_hosts)
-    if found.allowed_hosts and not found.allowed:
-        hint = "to deny only from that host, use --deny-host" if found.denied else "add --principal User:NAME"
+    parties = PrincipalsAndHosts(*principals, *hosts)
+    check_literal(parties.allowed + parties.denied, parties.allowed_hosts + parties.denied_hosts)
+    if parties.allowed_hosts and not parties.allowed:
+        hint = "to deny only from that host, use --deny-host" if parties.denied else "add --principal User:NAME"
         raise UsageError(
             "--host restricts the ACLs that allow, but no --principal to allow was named",
             f"{hint}; to allow every user, write --principal 'User:*'",
         )
-    if found.denied_hosts and not found.denied:
-        hint = "to allow only from that host, use --host" if found.allowed else "add --deny-principal User:NAME"
+    if parties.denied_hosts and not parties.denied:
+        hint = "to allow only from that host, use --host" if parties.allowed else "add --deny-principal User:NAME"
         raise UsageError(
             "--deny-host restricts the ACLs that deny, but no --deny-principal was named",
             f"{hint}; to deny every user, write --deny-principal 'User:*'",
         )
-    if not list(found.each()):
+    if not list(parties.each()):
         raise UsageError("no principal was named", "add --principal User:NAME; 'User:*' matches every user")
-    return found
+    return parties
 
 
 def resources_of(
@@ -81,14 +81,14 @@ def filter_of(
         tuple(hosts),
         tuple(resources),
         word_from("pattern type", pattern),
-        tuple(one for one in operations_of(operations) if one != "any"),
+        tuple(operation for operation in operations_of(operations) if operation != "any"),
         word_from("permission", permission or "any"),
     )
 
 
 def operations_of(operations: Names) -> list[str]:
     """In our spelling. Raises UsageError."""
-    return [word_from("operation", one) for one in operations]
+    return [word_from("operation", operation) for operation in operations]
 
 
 def grant_of(rules: Sequence[Rule]) -> Grant:

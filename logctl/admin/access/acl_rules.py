@@ -22,8 +22,8 @@ ANYONE: Final = "User:*"
 ANYWHERE: Final = "*"
 
 _CODES: Final = {
-    "resource type": {one.name.lower().replace("_", "-"): int(one) for one in _Resource},
-    "operation": {one.name.lower().replace("_", "-"): int(one) for one in _Operation},
+    "resource type": {member.name.lower().replace("_", "-"): int(member) for member in _Resource},
+    "operation": {member.name.lower().replace("_", "-"): int(member) for member in _Operation},
     "pattern type": {"any": 1, "match": 2, "literal": 3, "prefixed": 4},
     "permission": {"any": 1, "deny": 2, "allow": 3},
 }

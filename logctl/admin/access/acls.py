@@ -141,9 +141,9 @@ class Revoke(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         rules = rules_seen(snapshot)
-        found = [rule for rule in rules if self.wanted.matches(rule)]
-        if found:
-            return revoking(found, snapshot.cluster_id)
+        matching = [rule for rule in rules if self.wanted.matches(rule)]
+        if matching:
+            return revoking(matching, snapshot.cluster_id)
         note = self._other_permission(rules) or no_match(self.wanted, rules)
         return Plan("remove ACLs", notes=(note,), cluster_id=snapshot.cluster_id)
 

@@ -34,7 +34,7 @@ LISTED: Final = Listing(
     (
         plain("FILE", "name", prose=True),
         plain("SUBJECT", "subject", spare=USEFUL),
-        Column("NAMES", lambda one: ",".join(one["names"]), spare=USEFUL),
+        Column("NAMES", lambda item: ",".join(item["names"]), spare=USEFUL),
         moment("EXPIRES", "expires"),
         plain("DAYS-LEFT", "days_left"),
         plain("STATE", "state"),
@@ -51,10 +51,10 @@ class WantedCertificate(NamedTuple):
 
 def wanted_nodes(texts: Sequence[str]) -> list[WantedCertificate]:
     """Of texts like `kafka1.example,10.0.0.1`. Raises UsageError."""
-    found = [tuple(part.strip() for part in text.split(",") if part.strip()) for text in texts]
-    if not all(found):
+    host_lists = [tuple(part.strip() for part in text.split(",") if part.strip()) for text in texts]
+    if not all(host_lists):
         raise UsageError("--node is empty", "give the node's host names or addresses: --node kafka1.example,10.0.0.1")
-    return [WantedCertificate(names[0], names) for names in found]
+    return [WantedCertificate(names[0], names) for names in host_lists]
 
 
 def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replace: bool) -> list[Path]:
@@ -62,25 +62,30 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
     renewed certificate keeps its host names. Raises LogctlError."""
     from logctl.security.authority import CERTIFICATE, CLIENTS, NODES, CertificateAuthority
 
-    for one in wanted:
-        if "/" in one.name or one.name in ("", ".", "..", "ca"):
+    for request in wanted:
+        if "/" in request.name or request.name in ("", ".", "..", "ca"):
             hint = "use a certificate name that contains no '/' and is not 'ca'"
-            raise UsageError(f"{one.name!r} cannot be used as the name of a certificate file", hint)
+            raise UsageError(f"{request.name!r} cannot be used as the name of a certificate file", hint)
     is_new = not (folder / CERTIFICATE).exists()
     authority = CertificateAuthority.create(folder) if is_new else CertificateAuthority(folder)
     made = [folder / CERTIFICATE] if is_new else []
-    left = [one for one in wanted if replace or not (folder / f"{one.name}.pem").exists()]
-    before = {one.name: one.names for one in issued_in(folder)} if replace else {}
-    for one in left:
-        if bool(before.get(one.name, one.names)) != bool(one.names):
-            kind = "client" if one.names else "node"
+    left = [request for request in wanted if replace or not (folder / f"{request.name}.pem").exists()]
+    before = {issued.name: issued.names for issued in issued_in(folder)} if replace else {}
+    for request in left:
+        if bool(before.get(request.name, request.names)) != bool(request.names):
+            kind = "client" if request.names else "node"
             raise UsageError(
-                f"{folder / one.name}.pem is a {kind} certificate, and cannot be renewed "
-                f"as a {'node' if one.names else 'client'} certificate",
-                f"to renew the existing {kind} certificate, use --{kind} {one.name}; or use another certificate name",
+                f"{folder / request.name}.pem is a {kind} certificate, and cannot be renewed "
+                f"as a {'node' if request.names else 'client'} certificate",
+                f"to renew the existing {kind} certificate, use --{kind} {request.name}; or use another certificate name",
             )
-    left = [one._replace(names=tuple(dict.fromkeys((*before.get(one.name, ()), *one.names)))) for one in left]
-    return made + [authority.issue(one.name, NODES if one.names else CLIENTS, one.names, days) for one in left]
+    left = [
+        request._replace(names=tuple(dict.fromkeys((*before.get(request.name, ()), *request.names))))
+        for request in left
+    ]
+    return made + [
+        authority.issue(request.name, NODES if request.names else CLIENTS, request.names, days) for request in left
+    ]
 
 
 def expiry_warnings(folder: Path, days: int) -> tuple[str, ...]:
@@ -97,9 +102,9 @@ def issued_in(folder: Path) -> list[WantedCertificate]:
     issued = []
     for path in sorted(folder.glob("*.pem")):
         with suppress(UsageError):
-            found = found_in(path)
-            if found.subject.replace("\\", "") in (f"CN={path.stem},OU={unit}" for unit in (NODES, CLIENTS)):
-                issued.append(WantedCertificate(path.stem, found.names))
+            certificate = found_in(path)
+            if certificate.subject.replace("\\", "") in (f"CN={path.stem},OU={unit}" for unit in (NODES, CLIENTS)):
+                issued.append(WantedCertificate(path.stem, certificate.names))
     return issued
 
 
@@ -108,16 +113,16 @@ def listed(paths: Sequence[Path]) -> list[ListedCertificate]:
     from logctl.security.authority import found_in
 
     files = [file for path in paths for file in (sorted(path.glob("*.pem")) if path.is_dir() else [path])]
-    return sorted((_item(found_in(file)) for file in files), key=lambda one: one["expires"])
+    return sorted((_item(found_in(file)) for file in files), key=lambda item: item["expires"])
 
 
-def _item(found: FoundCertificate) -> ListedCertificate:
-    days = int((found.expires_ms - time.time() * 1000) // _DAY_MS)
+def _item(certificate: FoundCertificate) -> ListedCertificate:
+    days = int((certificate.expires_ms - time.time() * 1000) // _DAY_MS)
     return {
-        "name": str(found.path),
-        "subject": found.subject,
-        "names": list(found.names),
-        "expires": found.expires_ms,
+        "name": str(certificate.path),
+        "subject": certificate.subject,
+        "names": list(certificate.names),
+        "expires": certificate.expires_ms,
         "days_left": days,
         "state": "expired" if days < 0 else "expiring" if days < SOON_DAYS else "valid",
     }

@@ -55,7 +55,7 @@ def explain(quotas: Iterable[Quota], names: Names, observed: Mapping[str, Observ
     return [
         ExplainedQuota(
             key,
-            tuple(AppliedLimit(stored[one.entity].subject, one.limit) for one in matches(by_entity, key, names)),
+            tuple(AppliedLimit(stored[match.entity].subject, match.limit) for match in matches(by_entity, key, names)),
             observed.get(key),
         )
         for key in LIMITS

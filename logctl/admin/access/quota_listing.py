@@ -157,8 +157,8 @@ def explained_limit(explained: ExplainedQuota) -> ExplainedLimit:
         "broker": None if observed is None else observed.broker,
         "pause_ms": None if observed is None else observed.pause_ms,
         "quotas": [
-            {"role": "shadowed" if place else "applies", "of": str(one.subject), "value": one.value}
-            for place, one in enumerate(explained.limits)
+            {"role": "shadowed" if place else "applies", "of": str(limit.subject), "value": limit.value}
+            for place, limit in enumerate(explained.limits)
         ],
     }
 

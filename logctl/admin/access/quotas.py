@@ -160,22 +160,22 @@ _NUMBER: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(?:e([+-]?\d{1,2}))?\s*([a-z]
 def parse_limit(key: str, text: str) -> float:
     """'10MiB' or '10485760' of a byte rate, '200%' of a share, '5/s' of a rate. Raises UsageError."""
     check_key(key)
-    found = _NUMBER.fullmatch(text.strip())
+    match = _NUMBER.fullmatch(text.strip())
     wanted = {"bytes": "a rate in bytes per second (10485760 or 10MiB)", "percent": "a percentage (200 or 200%)"}
     hint = wanted.get(LIMITS[key].unit, "a number per second")
-    factor = _factor(LIMITS[key].unit, found) if found else None
-    if found is None or factor is None:
+    factor = _factor(LIMITS[key].unit, match) if match else None
+    if match is None or factor is None:
         raise UsageError(f"{key}: {text!r} is not {hint}")
-    value = float(found[1]) * 10.0 ** int(found[2] or 0) * factor
+    value = float(match[1]) * 10.0 ** int(match[2] or 0) * factor
     if value <= 0 or not math.isfinite(value):
         raise UsageError(f"{key}: the limit {text!r} must be above zero", "run `logctl quota unset` to remove a limit")
     return value
 
 
-def _factor(unit: str, found: re.Match[str]) -> int | None:
-    word = found[3].lower()
+def _factor(unit: str, match: re.Match[str]) -> int | None:
+    word = match[3].lower()
     if unit == "percent":
-        return 1 if word in ("", "%") and not found[4] else None
+        return 1 if word in ("", "%") and not match[4] else None
     return size_factor(word) if unit == "bytes" else (1 if word == "" else None)
 
 
@@ -236,7 +236,7 @@ def quotas_seen(snapshot: Snapshot) -> dict[Subject, dict[str, float]]:
     """All quotas of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     every = [] if state is None else state["subjects"]
-    return {subject_from(one["entity"]): dict(one["limits"]) for one in every}
+    return {subject_from(quota["entity"]): dict(quota["limits"]) for quota in every}
 
 
 # -- changing them -----------------------------------------------------------------------------------------------------

@@ -40,8 +40,8 @@ def observe_tokens(session: Session, names: tuple[str, ...]) -> ObservedStates:
 def observe_token_files(session: Session, paths: tuple[str, ...]) -> ObservedStates:
     """The token in each file, as the cluster has it."""
     known = observe_tokens(session, ()).states
-    found = {path: known.get(_id_in(path), {"issued": False}) for path in paths if os.path.lexists(path)}
-    return ObservedStates(found, {})
+    states = {path: known.get(_id_in(path), {"issued": False}) for path in paths if os.path.lexists(path)}
+    return ObservedStates(states, {})
 
 
 def _id_in(path: str) -> str:

@@ -23,7 +23,7 @@ class ListedUser(TypedDict):
 
 
 def _said(user: Mapping[str, Any]) -> str:
-    return ", ".join(f"{one['mechanism']} ({one['iterations']})" for one in user["credentials"])
+    return ", ".join(f"{credential['mechanism']} ({credential['iterations']})" for credential in user["credentials"])
 
 
 LISTED = Listing(

@@ -59,11 +59,11 @@ class DeleteUserArguments(TypedDict):
 
 def observe_users(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The users of these names; '*' for all of them."""
-    found = list_users(session.cluster, session.deadline, None if EVERY.name in names else names)
-    states: dict[str, State] = {user.name: user.state() for user in found.users}
+    described = list_users(session.cluster, session.deadline, None if EVERY.name in names else names)
+    states: dict[str, State] = {user.name: user.state() for user in described.users}
     if EVERY.name in names:
-        states[EVERY.name] = {"users": {user.name: user.state() for user in found.users}}
-    return ObservedStates(states, found.failures)
+        states[EVERY.name] = {"users": {user.name: user.state() for user in described.users}}
+    return ObservedStates(states, described.failures)
 
 
 def observe_login_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -87,7 +87,7 @@ def users_seen(snapshot: Snapshot) -> dict[str, User]:
     """All users of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     every = {} if state is None else state["users"]
-    return {name: User(name, dict(one["mechanisms"])) for name, one in every.items()}
+    return {name: User(name, dict(user["mechanisms"])) for name, user in every.items()}
 
 
 # -- changing them -----------------------------------------------------------------------------------------------------
@@ -239,8 +239,10 @@ class DeleteUser(NamedTuple):
         if self.if_exists and self.name not in users_seen(snapshot):
             return Plan(title, (), (), (f"user {self.name} does not exist",), (), snapshot.cluster_id)
         user = _existing(snapshot, self.name)
-        going = [one for one in user.mechanisms if not self.mechanisms or one in self.mechanisms]
-        notes = tuple(f"user {self.name} has no {one} password" for one in self.mechanisms if one not in going)
+        going = [mechanism for mechanism in user.mechanisms if not self.mechanisms or mechanism in self.mechanisms]
+        notes = tuple(
+            f"user {self.name} has no {mechanism} password" for mechanism in self.mechanisms if mechanism not in going
+        )
         if not going:
             return Plan(title, (), (), notes, (), snapshot.cluster_id)
         return self._deletion(user, going, notes, snapshot.cluster_id)
@@ -249,7 +251,7 @@ class DeleteUser(NamedTuple):
         resource = Resource("user", self.name)
         whole = len(going) == len(user.mechanisms)
         after: State = None if whole else {"mechanisms": dict.fromkeys(going)}
-        before = {"mechanisms": {one: user.mechanisms[one] for one in going}}
+        before = {"mechanisms": {mechanism: user.mechanisms[mechanism] for mechanism in going}}
         what = f"delete user {self.name}" if whole else f"delete the {', '.join(going)} password of user {self.name}"
         arguments = DeleteUserArguments(name=self.name, mechanisms=going)
         sentence = f"{what}; the password cannot be restored"
@@ -314,7 +316,7 @@ def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outco
 
 
 def _mechanisms_of(cluster: Cluster, name: str, deadline: Deadline) -> Iterable[str]:
-    return [one for user in list_users(cluster, deadline, [name]).users for one in user.mechanisms]
+    return [mechanism for user in list_users(cluster, deadline, [name]).users for mechanism in user.mechanisms]
 
 
 def typed_password(text: str) -> Secret:
@@ -339,11 +341,11 @@ def _password(arguments: PasswordSource) -> Secret:
             f"{purpose} is not in the plan: plans never store secrets",
             "create the plan again with --password env:NAME or --password file:PATH",
         )
-    found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
-    if not found:
+    password = resolve(arguments["password_from"], purpose, _nobody_to_ask)
+    if not password:
         source = arguments["password_from"]
         raise UsageError(f"{purpose}, read from {source}, is empty", f"{source} must contain the password")
-    return found
+    return password
 
 
 def _nobody_to_ask(purpose: str) -> str:

@@ -108,9 +108,11 @@ class ChangeArgument(NamedTuple):
         if self.type is dict and isinstance(given, str | list | tuple):
             return named_values(_texts(given), "" if self.positional else self.option, self.about.value)
         if issubclass(self.type, Enum):
-            return ValueType(self.type, f"one of {', '.join(one.value for one in self.type)}").read(self.name, given)
+            return ValueType(self.type, f"one of {', '.join(member.value for member in self.type)}").read(
+                self.name, given
+            )
         if self.element is int:
-            return tuple(VALUE_TYPES[int].read(self.name, one) for one in VALUE_TYPES[tuple].read(self.name, given))
+            return tuple(VALUE_TYPES[int].read(self.name, entry) for entry in VALUE_TYPES[tuple].read(self.name, given))
         if self.takes_list_as_text and isinstance(given, list | tuple):
             given = ",".join(":".join(VALUE_TYPES[tuple].read(self.name, entry)) for entry in given)
         value = VALUE_TYPES[self.type].read(self.name, given)
@@ -129,7 +131,7 @@ class ChangeArgument(NamedTuple):
             # The shell asks for a secret itself.
             shown = {name: "prompt:" if isinstance(text, Secret) else text for name, text in value.items()}
             value = tuple(text if name == self.about.bare_name else f"{name}={text}" for name, text in shown.items())
-        texts = [str(one) for one in value] if isinstance(value, tuple) else [str(value)]
+        texts = [str(entry) for entry in value] if isinstance(value, tuple) else [str(value)]
         if self.positional:
             return texts
         # A separate '--' would be taken for the end of the options.
@@ -140,15 +142,17 @@ def fields_of(build: Callable[..., Any]) -> tuple[ChangeArgument, ...]:
     """The arguments of a catalogue function, without the session and the shared arguments of a read."""
     # The answer's type is there for type checkers alone, so only the parameters' annotations are evaluated.
     every = signature(build).parameters.values()
-    parameters = [one for one in every if one.name != "session" and one.kind is not Parameter.VAR_KEYWORD]
-    return tuple(_field(one, eval(str(one.annotation), build.__globals__)) for one in parameters)
+    parameters = [
+        parameter for parameter in every if parameter.name != "session" and parameter.kind is not Parameter.VAR_KEYWORD
+    ]
+    return tuple(_field(parameter, eval(str(parameter.annotation), build.__globals__)) for parameter in parameters)
 
 
 def _field(parameter: Parameter, hint: Any) -> ChangeArgument:
     assert get_origin(hint) is Annotated, f"{parameter.name} needs Annotated[type, Argument(...)]"
     kind, about = get_args(hint)[:2]
     if get_origin(kind) in (Union, types.UnionType):
-        [kind] = [one for one in get_args(kind) if one is not type(None)]
+        [kind] = [member for member in get_args(kind) if member is not type(None)]
     choices: tuple[str, ...] = ()
     if get_origin(kind) is Literal:
         kind, choices = str, get_args(kind)
@@ -208,7 +212,7 @@ def _table(given: Any) -> dict[str, str | Secret]:
 def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE") -> dict[str, str]:
     """['a=1'] -> {'a': '1'}. `option`: what they are given with, and `form`, for the message. Raises UsageError."""
     lead = f"{option} " if option else ""
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     for text in texts:
         name, equals, value = str(text).partition("=")
         name = name.strip()
@@ -218,10 +222,10 @@ def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE
                 hint = "to restore a setting's default, run `logctl config unset`" if is_config_set else ""
                 raise UsageError(f"{lead}{text}: a setting has the form name=value", hint)
             raise UsageError(f"{lead}{text}: a valid argument has the form {form.lower()}")
-        if name in found:
+        if name in values:
             raise UsageError(f"{lead}{name} is given twice")
-        found[name] = value.strip()
-    return found
+        values[name] = value.strip()
+    return values
 
 
 def _secret(given: Any) -> Secret:

@@ -17,11 +17,11 @@ _SETS: Final = ("cleanup.policy", "log.cleanup.policy")
 """Lists without a significant order."""
 
 
-def same_value(name: str, kind: str, one: str | None, other: str | None) -> bool:
+def same_value(name: str, kind: str, first: str | None, other: str | None) -> bool:
     """Do two texts of the setting `name`, which is of type `kind`, mean the same? None is no value."""
-    if one is None or other is None or one == other:
-        return one == other
-    return _meaning(name, kind, one) == _meaning(name, kind, other)
+    if first is None or other is None or first == other:
+        return first == other
+    return _meaning(name, kind, first) == _meaning(name, kind, other)
 
 
 def _meaning(name: str, kind: str, text: str) -> object:

@@ -56,38 +56,38 @@ class Value:
         """Names that are the document's own, each with its value."""
         if not self.is_mapping:
             raise self.wrong(f"a mapping of names to values was expected, not {self._shown}")
-        found: dict[str, Value] = {}
-        for key, one in self._node.value:
+        values: dict[str, Value] = {}
+        for key, node in self._node.value:
             name = Value(key, self.file, self.path).text()
-            if name in found:
-                raise Value(key, self.file, self.path).wrong(f"{name} is given twice; first in {found[name].where}")
-            found[name] = Value(one, self.file, f"{self.path}.{name}" if self.path else name)
-        return found
+            if name in values:
+                raise Value(key, self.file, self.path).wrong(f"{name} is given twice; first in {values[name].where}")
+            values[name] = Value(node, self.file, f"{self.path}.{name}" if self.path else name)
+        return values
 
     def fields(
         self, known: Iterable[str], required: Iterable[str] = (), restricting: Iterable[str] = ()
     ) -> dict[str, Value]:
         """Fields that must be among `known`. Of those that may be left out, null is the same as left out, except for
         the `restricting` fields, whose absence widens the entry: an unset variable of a template leaves null."""
-        found, names = self.pairs(), list(known)
-        for name, one in found.items():
+        values, names = self.pairs(), list(known)
+        for name, value in values.items():
             if name not in names:
                 near = near_names(name, names)
                 hint = f"did you mean the field {' or '.join(near)}?" if near else f"valid fields: {', '.join(names)}"
-                raise one.wrong("there is no such field", hint)
+                raise value.wrong("there is no such field", hint)
         for name in required:
-            if name not in found:
+            if name not in values:
                 raise self.wrong(f"{name} is missing")
         for name in restricting:
-            if name in found and found[name].is_null:
-                raise found[name].wrong("a value is missing", f"give {name} a value, or remove the field")
-        return {name: one for name, one in found.items() if not one.is_null or name in required}
+            if name in values and values[name].is_null:
+                raise values[name].wrong("a value is missing", f"give {name} a value, or remove the field")
+        return {name: value for name, value in values.items() if not value.is_null or name in required}
 
     def each(self) -> list[Value]:
         """The entries of a list."""
         if not self.is_list:
             raise self.wrong(f"a list was expected, not {self._shown}")
-        return [Value(one, self.file, f"{self.path}[{index}]") for index, one in enumerate(self._node.value)]
+        return [Value(node, self.file, f"{self.path}[{index}]") for index, node in enumerate(self._node.value)]
 
     def text(self) -> str:
         """A scalar as it is written; not null, not empty."""
@@ -107,7 +107,7 @@ class Value:
 
     def texts(self) -> list[str]:
         """A list of texts; a single one may stand for a list of one."""
-        return [one.text() for one in self.each()] if self.is_list else [self.text()]
+        return [entry.text() for entry in self.each()] if self.is_list else [self.text()]
 
     def whole(self, least: int) -> int:
         """A whole number from `least` up. It may stand in quotes, as tools that rewrite YAML put it."""
@@ -136,13 +136,15 @@ def documents_in(text: str, file: str) -> list[Value]:
 
 def files_of(paths: Iterable[str]) -> list[str]:
     """The files meant: a folder stands for the .yaml, .yml and .json files in it, by name. Raises UsageError."""
-    found: list[str] = []
+    files: list[str] = []
     for path in paths:
         if path == "-" or not Path(path).is_dir():
-            found.append(path)
+            files.append(path)
             continue
-        inside = sorted(str(one) for one in Path(path).iterdir() if one.suffix.lower() in (".yaml", ".yml", ".json"))
+        inside = sorted(
+            str(entry) for entry in Path(path).iterdir() if entry.suffix.lower() in (".yaml", ".yml", ".json")
+        )
         if not inside:
             raise UsageError(f"there are no .yaml, .yml or .json files in {path}")
-        found.extend(inside)
-    return list(dict.fromkeys(found))
+        files.extend(inside)
+    return list(dict.fromkeys(files))

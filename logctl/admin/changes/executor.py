@@ -138,8 +138,8 @@ def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -
 
 def _rehearsed(number: int, step: Step, session: Session) -> Outcomes:
     try:
-        found = action_named(step.action)(session, step.arguments, True)
-        return {} if isinstance(found, Generator) else found
+        outcomes = action_named(step.action)(session, step.arguments, True)
+        return {} if isinstance(outcomes, Generator) else outcomes
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         reason = f"{error} is missing" if isinstance(error, KeyError) else str(error)
         hint = "write the plan file again: run the original command with --dry-run -o json"

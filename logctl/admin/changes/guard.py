@@ -101,9 +101,9 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
     if facts.read_only:
         sentence = f"cannot {plan.title}: LOGCTL_READ_ONLY=1 refuses every change"
         return Ruling(GuardVerdict.REFUSE, sentence, "unset LOGCTL_READ_ONLY to allow changes")
-    expected, found = facts.expected_cluster_id, plan.cluster_id
-    if expected is not None and found != expected:
-        connected = f"cluster {found}" if found else "a cluster without an id"
+    expected, actual = facts.expected_cluster_id, plan.cluster_id
+    if expected is not None and actual != expected:
+        connected = f"cluster {actual}" if actual else "a cluster without an id"
         return Ruling(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(facts)} expects cluster {expected}, but is connected to {connected}",

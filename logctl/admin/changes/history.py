@@ -135,12 +135,12 @@ class JournalledPlan:
         number = int(entry["step"])
         self.steps[number] = StepRecord("begun")
         self.restored.clear()
-        for later in [one for one in self.steps if one > number] if self.resumed_by else ():
+        for later in [index for index in self.steps if index > number] if self.resumed_by else ():
             if self.document["steps"][later]["action"] == RESTORE_THROTTLES:
                 del self.steps[later]
 
     def _on_outcome(self, entry: Mapping[str, Any]) -> None:
-        errors = [one["error"]["message"] for one in entry["outcomes"] if one["error"] is not None]
+        errors = [outcome["error"]["message"] for outcome in entry["outcomes"] if outcome["error"] is not None]
         some = PARTLY if len(errors) < len(entry["outcomes"]) else FAILED
         self.steps[int(entry["step"])] = StepRecord(some if errors else DONE, tuple(errors))
 
@@ -148,8 +148,8 @@ class JournalledPlan:
         self.steps[int(entry["step"])] = StepRecord(UNKNOWN, (entry["error"]["message"],))
 
     def _on_verified(self, entry: Mapping[str, Any]) -> None:
-        for one in entry["resources"]:
-            self.verified[Resource(one["kind"], one["name"])] = one["seen"]
+        for resource in entry["resources"]:
+            self.verified[Resource(resource["kind"], resource["name"])] = resource["seen"]
 
     def _on_restored(self, entry: Mapping[str, Any]) -> None:
         self.restored.add(entry["topic"])
@@ -203,11 +203,11 @@ class History(NamedTuple):
         """The plan with this id, or the only one whose id begins so; 'last': the newest. Raises UsageError."""
         if wanted == "last" and self.records:
             return self.records[-1]
-        found = [one for one in self.records if wanted and one.plan_id.startswith(wanted.lower())]
-        if len(found) == 1:
-            return found[0]
-        if found:
-            ids = ", ".join(one.plan_id for one in found[:5])
+        matches = [record for record in self.records if wanted and record.plan_id.startswith(wanted.lower())]
+        if len(matches) == 1:
+            return matches[0]
+        if matches:
+            ids = ", ".join(record.plan_id for record in matches[:5])
             raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the plan id")
         hint = "run `logctl audit list` for the plan ids of the changes made from this machine"
         raise UsageError(f"the audit journal has no plan {wanted!r}", hint)

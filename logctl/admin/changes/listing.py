@@ -143,13 +143,16 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
     from logctl.admin.changes.preview import history_text
     from logctl.admin.changes.snapshot import Resource
 
-    changes = tuple(Change(Resource(one["kind"], one["name"]), one["before"], one["after"]) for one in plan["changes"])
+    changes = tuple(
+        Change(Resource(change["kind"], change["name"]), change["before"], change["after"])
+        for change in plan["changes"]
+    )
     target = plan["context"] or plan["bootstrap"] or "a service"
     lines = [
         f"{plan['name']}  {plan['title']}: {plan['state']}",
         f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} "
         f"on {target}, cluster {plan['cluster_id'] or '(unknown)'}",
-        *(f"resumed by {one}" for one in plan["resumed_by"]),
+        *(f"resumed by {user}" for user in plan["resumed_by"]),
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),
         *([f"error: {plan['error']}"] if plan["error"] else []),

@@ -127,18 +127,18 @@ PLAN_VERSION: Final = 1
 def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
     """Raises UsageError when the plan was made for a service at other URLs than the snapshot's, or for another service
     at the same URL."""
-    for name, found in snapshot.services.items():
-        planned = plan.services.get(name, found)
-        if set(planned.split(",")).isdisjoint(found.split(",")):
+    for name, urls in snapshot.services.items():
+        planned = plan.services.get(name, urls)
+        if set(planned.split(",")).isdisjoint(urls.split(",")):
             raise UsageError(
-                f"{source} was made for the service at {planned}, but the selected {name} service is at {found}",
+                f"{source} was made for the service at {planned}, but the selected {name} service is at {urls}",
                 f"use --{name} or -C to select the service that the plan was made for, at {planned}",
             )
         for field, present in snapshot.service_ids.get(name, {}).items():
             if (expected := plan.service_ids.get(name, {}).get(field, present)) != present:
                 raise UsageError(
                     f"{source} was made for the {name} service with {field} {expected}, "
-                    f"but the {name} service at {found} has {field} {present}",
+                    f"but the {name} service at {urls} has {field} {present}",
                     f"start the {name} service that has {field} {expected}, at {planned}",
                 )
 
@@ -155,7 +155,7 @@ def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> P
         (),
         warnings,
         cluster_id,
-        SnapshotRequest(resources=tuple(one.resource for one in changes)),
+        SnapshotRequest(resources=tuple(change.resource for change in changes)),
     )
 
 

@@ -44,8 +44,8 @@ def plan_from(document: object, where: str) -> Plan:
     identities = node["service_ids"]
     return Plan(
         title=node["title"].text(),
-        changes=tuple(_change(one) for one in node["changes"].each()),
-        steps=tuple(_step(one) for one in node["steps"].each()),
+        changes=tuple(_change(entry) for entry in node["changes"].each()),
+        steps=tuple(_step(entry) for entry in node["steps"].each()),
         notes=node["notes"].texts(),
         warnings=node["warnings"].texts(),
         cluster_id=node["cluster_id"].text_or_none(),
@@ -105,7 +105,7 @@ class _Node:
             return []
         if not isinstance(self.value, list):
             self.refuse(f"{_shown(self.value)} is not a list")
-        return [_Node(one, self.where, f"{self.path}[{index}]") for index, one in enumerate(self.value)]
+        return [_Node(entry, self.where, f"{self.path}[{index}]") for index, entry in enumerate(self.value)]
 
     def text(self) -> str:
         if not isinstance(self.value, str) or not self.value:
@@ -116,7 +116,7 @@ class _Node:
         return None if self.value is None else self.text()
 
     def texts(self) -> tuple[str, ...]:
-        return tuple(one.text() for one in self.each())
+        return tuple(entry.text() for entry in self.each())
 
     def flag(self) -> bool:
         if self.value not in (None, True, False):
@@ -152,7 +152,7 @@ def _step(node: _Node) -> Step:
         sentence=node["sentence"].text(),
         arguments=_arguments(node),
         risk=_risk(node["risk"]),
-        about=tuple(_resource(one) for one in node["about"].each()),
+        about=tuple(_resource(entry) for entry in node["about"].each()),
         undo=None if undo.value is None else _undo(undo),
         gates=node["gates"].texts(),
     )
@@ -172,14 +172,14 @@ def _arguments(step: _Node) -> Mapping[str, Any]:
 def _with_settings(value: Any, fields: tuple[str, ...]) -> Any:
     """The same with settings as text, because a plan that was edited by hand may have them as numbers."""
     if isinstance(value, list):
-        return [_with_settings(one, fields) for one in value]
+        return [_with_settings(entry, fields) for entry in value]
     if not isinstance(value, Mapping):
         return value
     return {
-        name: {key: as_written(setting) for key, setting in one.items()}
-        if name in fields and isinstance(one, Mapping)
-        else _with_settings(one, fields)
-        for name, one in value.items()
+        name: {key: as_written(setting) for key, setting in entry.items()}
+        if name in fields and isinstance(entry, Mapping)
+        else _with_settings(entry, fields)
+        for name, entry in value.items()
     }
 
 
@@ -204,13 +204,15 @@ def _wants(node: _Node) -> SnapshotRequest:
         return SnapshotRequest()
     node.only("topics configs settings looks")
     topics = None if "topics" in node.mapping() and node["topics"].value is None else node["topics"].texts()
-    settings = [_known(one, _is_entity, "is not a kind of resource with settings") for one in node["settings"].each()]
+    settings = [
+        _known(entry, _is_entity, "is not a kind of resource with settings") for entry in node["settings"].each()
+    ]
     resources = [
-        _known(one, _is_observed, "is not a kind of resource whose state a plan can check")
-        for one in node["looks"].each()
+        _known(entry, _is_observed, "is not a kind of resource whose state a plan can check")
+        for entry in node["looks"].each()
     ]
     return SnapshotRequest(
-        topics, node["configs"].flag(), False, tuple(Entity(*one) for one in settings), tuple(resources)
+        topics, node["configs"].flag(), False, tuple(Entity(*resource) for resource in settings), tuple(resources)
     )
 
 

@@ -217,32 +217,32 @@ def entries_of(noun: str, kind: type[_Entry]) -> dict[str, _Entry]:
 
 def changes_of(noun: str) -> dict[str, RegisteredChange]:
     """The changes of a noun, by verb. Raises UsageError for a noun without any."""
-    found = entries_of(noun, RegisteredChange) if is_noun(noun) else {}
-    if not found:
+    by_verb = entries_of(noun, RegisteredChange) if is_noun(noun) else {}
+    if not by_verb:
         known = tuple(dict.fromkeys(entry.noun for entry in changes()))
         raise UsageError(
             f"cannot plan a change: {noun!r} is not a command group that can change the cluster",
             _near("command group", noun, known),
         )
-    return found
+    return by_verb
 
 
 def find(noun: str, verb: str) -> RegisteredChange:
     """Raises UsageError, with a verb that looks alike, where there is none."""
-    found = changes_of(noun)
-    if verb not in found:
+    by_verb = changes_of(noun)
+    if verb not in by_verb:
         raise UsageError(
             f"cannot plan a change: `{noun} {verb}` is not a command that changes the cluster",
-            _near("subcommand", verb, found),
+            _near("subcommand", verb, by_verb),
         )
-    return found[verb]
+    return by_verb[verb]
 
 
 def written_operation(noun: str, verb: str, arguments: Mapping[str, Any]) -> Operation | Unresolved:
     """The operation for exactly the arguments that a file contains. Raises UsageError."""
-    found = find(noun, verb)
-    found.refuse_empty(arguments)
-    return found.operation(arguments)
+    registered = find(noun, verb)
+    registered.refuse_empty(arguments)
+    return registered.operation(arguments)
 
 
 def changes() -> Iterator[RegisteredChange]:

@@ -188,7 +188,7 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
         types.update(_add_configs(cluster, topics, failures, deadline))
     names: tuple[str, ...] = ()
     if wants.near and wants.topics is not None and not {*topics, *failures}.issuperset(wants.topics):
-        names = tuple(found.name for found in cluster.refresh(deadline, None).topics)
+        names = tuple(topic.name for topic in cluster.refresh(deadline, None).topics)
         if cluster.uses_zookeeper:
             from logctl.client.admin.topics import pending_deletions
 
@@ -223,13 +223,13 @@ def topics_of(cluster: Cluster, metadata: Metadata) -> tuple[dict[str, Topic], d
 def _topics_from(metadata: Metadata, before: Mapping[str, Topic]) -> tuple[dict[str, Topic], dict[str, LogctlError]]:
     topics: dict[str, Topic] = {}
     failures: dict[str, LogctlError] = {}
-    for found in metadata.topics:
-        if found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+    for topic in metadata.topics:
+        if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
             continue
-        if found.error_code in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
-            topics[found.name] = _updated(before[found.name], found) if found.name in before else topic_from(found)
+        if topic.error_code in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
+            topics[topic.name] = _updated(before[topic.name], topic) if topic.name in before else topic_from(topic)
         else:
-            failures[found.name] = refusal(f"topic {found.name}", found.error_code)
+            failures[topic.name] = refusal(f"topic {topic.name}", topic.error_code)
     return topics, failures
 
 
@@ -252,17 +252,21 @@ def _look_at(
     return states
 
 
-def topic_from(found: Any) -> Topic:
+def topic_from(described: Any) -> Topic:
     """A topic from a Metadata or DescribeTopicPartitions response."""
-    partitions = sorted((_partition_from(entry) for entry in found.partitions), key=lambda entry: entry.number)
-    return Topic(found.name, found.topic_id, is_internal(found), tuple(partitions))
+    partitions = sorted((_partition_from(entry) for entry in described.partitions), key=lambda entry: entry.number)
+    return Topic(described.name, described.topic_id, is_internal(described), tuple(partitions))
 
 
-def _updated(before: Topic, found: Any) -> Topic:
+def _updated(before: Topic, described: Any) -> Topic:
     """A topic from a Metadata response; comparing a partition costs a fraction of making it."""
-    entries = sorted(found.partitions, key=attrgetter("partition_index"))
-    if (before.topic_id, before.internal, len(before.partitions)) != (found.topic_id, is_internal(found), len(entries)):
-        return topic_from(found)
+    entries = sorted(described.partitions, key=attrgetter("partition_index"))
+    if (before.topic_id, before.internal, len(before.partitions)) != (
+        described.topic_id,
+        is_internal(described),
+        len(entries),
+    ):
+        return topic_from(described)
     partitions = [
         known
         if known.leader == entry.leader_id

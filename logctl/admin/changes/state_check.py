@@ -50,7 +50,7 @@ def state_of(snapshot: Snapshot, resource: Resource) -> State:
         return snapshot.states[resource]
     settings = snapshot.settings.get(Entity(*resource))
     if settings is not None:
-        return {"configs": {one.name: one.shown for one in settings if one.is_set}}
+        return {"configs": {config.name: config.shown for config in settings if config.is_set}}
     topic = snapshot.topics.get(resource.name) if resource.kind == "topic" else None
     return None if topic is None else topic.state()
 
@@ -63,21 +63,21 @@ def agrees(seen: State, wanted: State, types: Types = MappingProxyType({})) -> b
     if seen is None or wanted is None:
         return seen is wanted
     for key, value in wanted.items():
-        found = seen.get(key)
-        if isinstance(value, Mapping) and isinstance(found, Mapping):
-            if not agrees(found, value, types):
+        actual = seen.get(key)
+        if isinstance(value, Mapping) and isinstance(actual, Mapping):
+            if not agrees(actual, value, types):
                 return False
-        elif not _same(key, found, value, types):
+        elif not _same(key, actual, value, types):
             return False
     return True
 
 
-def _same(key: str, found: Any, value: Any, types: Types) -> bool:
-    if isinstance(found, str) and isinstance(value, str) and key in types:
-        return found == HIDDEN or same_value(key, types[key], found, value)
-    if isinstance(found, str) and isinstance(value, str) and HIDDEN in found:
-        return fits_mask(value, found)  # the plan may be of a version that masked less of the value
-    return found in (value, HIDDEN)
+def _same(key: str, actual: Any, value: Any, types: Types) -> bool:
+    if isinstance(actual, str) and isinstance(value, str) and key in types:
+        return actual == HIDDEN or same_value(key, types[key], actual, value)
+    if isinstance(actual, str) and isinstance(value, str) and HIDDEN in actual:
+        return fits_mask(value, actual)  # the plan may be of a version that masked less of the value
+    return actual in (value, HIDDEN)
 
 
 def is_replaced(change: Change, seen: State) -> bool:
@@ -102,11 +102,11 @@ def _between(seen: State, before: State, after: State, types: Types) -> bool:
     if seen is None or before is None or after is None:
         return False
     for key, wanted in after.items():
-        found, was = seen.get(key), before.get(key)
-        if isinstance(wanted, Mapping) and isinstance(found, Mapping) and isinstance(was, Mapping):
-            if not _between(found, was, wanted, types):
+        actual, was = seen.get(key), before.get(key)
+        if isinstance(wanted, Mapping) and isinstance(actual, Mapping) and isinstance(was, Mapping):
+            if not _between(actual, was, wanted, types):
                 return False
-        elif not (_same(key, found, wanted, types) or _same(key, found, was, types)):
+        elif not (_same(key, actual, wanted, types) or _same(key, actual, was, types)):
             return False
     return True
 
@@ -114,17 +114,17 @@ def _between(seen: State, before: State, after: State, types: Types) -> bool:
 def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
     """How each change stands. Raises the failure of a resource that could not be looked at, and StalePlan, telling
     what is seen and what was expected, when one is neither as it was nor as wanted."""
-    found: dict[Resource, ChangeState] = {}
+    states: dict[Resource, ChangeState] = {}
     moved = []
     for change in plan.changes:
         snapshot.raise_failure(change.resource.name)
         seen = state_of(snapshot, change.resource)
-        found[change.resource] = standing_of(change, seen, snapshot.types)
-        if found[change.resource] is ChangeState.MOVED:
+        states[change.resource] = standing_of(change, seen, snapshot.types)
+        if states[change.resource] is ChangeState.MOVED:
             moved.append((change, seen))
     if moved:
         raise stale(moved, snapshot.types)
-    return found
+    return states
 
 
 def ended_meanwhile(plan: Plan, snapshot: Snapshot) -> dict[Resource, str]:
@@ -171,13 +171,13 @@ def _shown(value: Any) -> str:
 
 def flat(state: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     """Nested dictionaries as one, the keys joined by dots."""
-    found: dict[str, Any] = {}
+    flattened: dict[str, Any] = {}
     for key, value in state.items():
         if isinstance(value, Mapping):
-            found.update(flat(value, f"{prefix}{key}."))
+            flattened.update(flat(value, f"{prefix}{key}."))
         else:
-            found[f"{prefix}{key}"] = value
-    return found
+            flattened[f"{prefix}{key}"] = value
+    return flattened
 
 
 def about(plan: Plan, step: Step) -> tuple[Resource, ...]:
@@ -188,28 +188,30 @@ def about(plan: Plan, step: Step) -> tuple[Resource, ...]:
 def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
     """What is left to do of the plan, of which the steps `done` are known to be done. Raises as `standings`."""
     known = frozenset(done)
-    found = standings(plan, snapshot)
+    states = standings(plan, snapshot)
 
     def is_open(index: int) -> bool:
         resources = about(plan, plan.steps[index])
-        if any(found.get(resource) is ChangeState.OPEN for resource in resources):
+        if any(states.get(resource) is ChangeState.OPEN for resource in resources):
             return True
         doubtful = (ChangeState.EITHER, ChangeState.BETWEEN)
-        return index not in known and (not resources or any(found.get(one) in doubtful for one in resources))
+        return index not in known and (not resources or any(states.get(resource) in doubtful for resource in resources))
 
     steps: list[int] = []
     for index, step in enumerate(plan.steps):
         if is_open(index) or (steps and step.action == RESTORE_THROTTLES):
             steps.append(index)
     unsettled = {resource for index in steps for resource in about(plan, plan.steps[index])}
-    settled = {one for one, standing in found.items() if standing is ChangeState.DONE or one not in unsettled}
+    settled = {
+        resource for resource, standing in states.items() if standing is ChangeState.DONE or resource not in unsettled
+    }
     return Remaining(tuple(steps), frozenset(settled), known)
 
 
-def refuse_other_cluster(planned: str | None, found: str | None, whose: str) -> None:
+def refuse_other_cluster(planned: str | None, connected: str | None, whose: str) -> None:
     """Raises UsageError when a plan was made for another cluster than the one that answers."""
-    if planned is not None and found is not None and planned != found:
+    if planned is not None and connected is not None and planned != connected:
         raise UsageError(
-            f"{whose} was made for cluster {planned}, but the connected cluster is {found}",
+            f"{whose} was made for cluster {planned}, but the connected cluster is {connected}",
             "use -b or -C to connect to the cluster that the plan was made for",
         )

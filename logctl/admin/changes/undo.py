@@ -50,10 +50,10 @@ class TakeBack(NamedTuple):
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
             raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}")
-        changes = [one for one in reversed(plan.changes) if one.resource in there - lost]
+        changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
-            tuple(_turned_round(one, state_of(snapshot, one.resource), self.record) for one in changes),
+            tuple(_turned_round(change, state_of(snapshot, change.resource), self.record) for change in changes),
             tuple(_undo_step(plan, step) for step in kept),
             () if steps else (f"plan {self.record.plan_id} has nothing to undo",),
             tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
@@ -61,15 +61,19 @@ class TakeBack(NamedTuple):
             plan.wants,
         )
         undo = with_range_warnings(undo, snapshot)
-        return without_lower_retention(undo, snapshot) if any(one.resource.kind == "tier" for one in changes) else undo
+        return (
+            without_lower_retention(undo, snapshot)
+            if any(change.resource.kind == "tier" for change in changes)
+            else undo
+        )
 
     def _to_take_back(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
         touched = {resource for number in sent for resource in about(plan, plan.steps[number])}
-        there = plan._replace(changes=tuple(one for one in plan.changes if one.resource in touched))
-        found = standings(there, snapshot)
+        there = plan._replace(changes=tuple(change for change in plan.changes if change.resource in touched))
+        states = standings(there, snapshot)
         self._refuse_made_again(there, snapshot)
-        begun = {resource for resource in found if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
-        return begun | {resource for resource, standing in found.items() if standing is not ChangeState.OPEN}
+        begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
+        return begun | {resource for resource, standing in states.items() if standing is not ChangeState.OPEN}
 
     def _refuse_made_again(self, plan: Plan, snapshot: Snapshot) -> None:
         """Something that had an id when it was verified and has another one now only looks like what the plan left."""

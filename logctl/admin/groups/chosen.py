@@ -30,10 +30,10 @@ class ChosenGroups(NamedTuple):
         exist but looks like a pattern: a reset is not to create a group of that name."""
         if not (self.every or self.patterns or any(map(is_pattern, self.names))):
             return self.names
-        found = list_groups(session.cluster, GroupSelection(), session.deadline)
-        for failure in found.failures.values():
+        listing = list_groups(session.cluster, GroupSelection(), session.deadline)
+        for failure in listing.failures.values():
             raise failure
-        existing = [group.name for group in found.groups]
+        existing = [group.name for group in listing.groups]
         for name in self.names:
             if is_pattern(name) and name not in existing and not (if_exists and not matching(existing, [name])):
                 hint = f"to select every matching group, use --matching '{name}'"

@@ -57,11 +57,11 @@ def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline)
     """The groups selected. Brokers and coordinators whose groups are missing are named among the failures. Raises when
     no broker answers."""
     leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
-    found = served_groups(cluster, selection, deadline)
-    failed = [broker for broker in cluster.brokers if f"broker {broker}" in found.failures]
+    listing = served_groups(cluster, selection, deadline)
+    failed = [broker for broker in cluster.brokers if f"broker {broker}" in listing.failures]
     faults = group_coordinator_faults(cluster, leaders, failed, deadline)
-    found.failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))
-    return found
+    listing.failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))
+    return listing
 
 
 def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
@@ -132,14 +132,14 @@ def meant(
     exact = [name for name in selection.names if not is_pattern(name)]
     if selection.only_names:
         return dict.fromkeys(exact), {}
-    found = list_groups(coordinators.cluster, selection, deadline)
+    listing = list_groups(coordinators.cluster, selection, deadline)
     listed: dict[str, GroupOverview | None] = {}
-    for group in found.groups:
+    for group in listing.groups:
         listed[group.name] = group
         coordinators.of[group.name] = coordinators.cluster.brokers[group.coordinator]
     if not (selection.states or selection.kinds):
         listed.update({name: None for name in exact if name not in listed})
-    return listed, dict(found.failures)
+    return listed, dict(listing.failures)
 
 
 def _explain_unknown(

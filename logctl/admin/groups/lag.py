@@ -298,14 +298,14 @@ def positions_of(
     learnt = learnt or _Learnt(cluster, failures, deadline)
     fetched = fetch_entries(coordinators, others, deadline, needed=learnt.partitions or ())
     failures.update(fetched.failures)
-    found = _named(cluster, fetched.found, learnt)
+    positions = _named(cluster, fetched.found, learnt)
     if shares and newest(cluster, "DescribeShareGroupOffsets", deadline) < 0:
         failures.update(dict.fromkeys(shares, lacking("DescribeShareGroupOffsets")))
     elif shares:
         starts = fetch_share_starts(coordinators, shares, deadline)
         failures.update(starts.failures)
-        found.update(starts.found)
-    return found
+        positions.update(starts.found)
+    return positions
 
 
 class _Learnt:
@@ -341,9 +341,9 @@ class _Learnt:
                 self._failures[f"topic {name}"] = refusal(f"topic {name}", topic.error_code)
 
 
-def _named(cluster: Cluster, found: Mapping[str, Any], learnt: _Learnt) -> dict[str, Entries]:
+def _named(cluster: Cluster, by_group: Mapping[str, Any], learnt: _Learnt) -> dict[str, Entries]:
     """Topics that are reported by their identifiers get their names; deleted ones are left out."""
-    ids = {topic.topic_id for topics in found.values() for topic in topics if not topic.name}
+    ids = {topic.topic_id for topics in by_group.values() for topic in topics if not topic.name}
     known = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
     if learnt.partitions is None and not ids.issubset(known):
         learnt.ids(ids.difference(known))
@@ -354,7 +354,7 @@ def _named(cluster: Cluster, found: Mapping[str, Any], learnt: _Learnt) -> dict[
             for topic in topics
             if (topic.name or topic.topic_id in known) and (held := _committed(topic.partitions))
         }
-        for group, topics in found.items()
+        for group, topics in by_group.items()
     }
 
 
@@ -485,8 +485,11 @@ def look_into(
     ends = _unread_ends(lags, None if times else FEW) if times is not False else {}
     if not ends:
         return lags
-    found = oldest_unread(cluster, ends, failures if times else {}, deadline)
-    return [group._replace(partitions=tuple(_looked_into(one, found) for one in group.partitions)) for group in lags]
+    first_records = oldest_unread(cluster, ends, failures if times else {}, deadline)
+    return [
+        group._replace(partitions=tuple(_looked_into(entry, first_records) for entry in group.partitions))
+        for group in lags
+    ]
 
 
 def oldest_unread(
@@ -501,7 +504,7 @@ def oldest_unread(
     `single_rounds`: as for `glance`, in total."""
     from logctl.admin.records.sample import Span, glance
 
-    found: dict[Position, OldestUnread] = {}
+    first_records: dict[Position, OldestUnread] = {}
     waves = [{position: Span(position[2], end) for position, end in ends.items()}]
     while waves:
         wave, left = _first_of_each(waves.pop())
@@ -512,11 +515,11 @@ def oldest_unread(
             is_known = record_age_ms(oldest, int(time.time() * 1000)) is not None
             nothing = not glanced.records and glanced.reached >= wave[place].end
             offset = glanced.records[0].offset if glanced.records else None
-            found[(*place, wave[place].offset)] = OldestUnread(oldest if is_known else None, offset, nothing)
+            first_records[(*place, wave[place].offset)] = OldestUnread(oldest if is_known else None, offset, nothing)
         failures.update((f"{topic}-{number}", error) for (topic, number), error in seen.failures.items())
         if left and not deadline.expired:
             waves.append(left)
-    return found
+    return first_records
 
 
 def _without_markers(
@@ -529,25 +532,28 @@ def _without_markers(
         for entry in group.partitions
         if entry.committed is not None and entry.end is not None and entry.end > entry.committed and not entry.is_shared
     }
-    found = dict.fromkeys(markers.without_records(cluster, ends, deadline), OldestUnread(None, None, True))
-    if not found:
+    first_records = dict.fromkeys(markers.without_records(cluster, ends, deadline), OldestUnread(None, None, True))
+    if not first_records:
         return lags
-    return [group._replace(partitions=tuple(_looked_into(one, found) for one in group.partitions)) for group in lags]
+    return [
+        group._replace(partitions=tuple(_looked_into(entry, first_records) for entry in group.partitions))
+        for group in lags
+    ]
 
 
 def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
     """The same with the transactions that readers wait for, unless these are very many."""
-    places = {(one.topic, one.partition) for group in lags for one in group.partitions if one.held_back}
+    places = {(entry.topic, entry.partition) for group in lags for entry in group.partitions if entry.held_back}
     if not places or len(places) > FEW:
         return lags
     from logctl.admin.transactions.open import oldest_open
 
-    found = oldest_open(cluster, places, deadline)
+    transactions = oldest_open(cluster, places, deadline)
     return [
         group._replace(
             partitions=tuple(
-                one._replace(waits_for=found.get((one.topic, one.partition))) if one.held_back else one
-                for one in group.partitions
+                entry._replace(waits_for=transactions.get((entry.topic, entry.partition))) if entry.held_back else entry
+                for entry in group.partitions
             )
         )
         for group in lags
@@ -583,10 +589,10 @@ def _first_of_each(
     return wave, left
 
 
-def _looked_into(entry: PartitionLag, found: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
+def _looked_into(entry: PartitionLag, first_records: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
     if not entry.lag or entry.committed is None:
         return entry
-    oldest = found.get((entry.topic, entry.partition, entry.aged_offset))
+    oldest = first_records.get((entry.topic, entry.partition, entry.aged_offset))
     if oldest is None:
         return entry
     read_all = oldest.read_all and entry.front_until is None

@@ -43,7 +43,7 @@ class Alerts(NamedTuple):
 
     @property
     def wanted(self) -> bool:
-        return any(one is not None for one in self)
+        return any(option is not None for option in self)
 
     @property
     def needs_samples(self) -> bool:
@@ -89,10 +89,10 @@ def _within(limit: Callable[[float], bool] | None, value: float | None) -> bool:
 def _limit(flag: str, text: str | None, parse: Callable[[str], float]) -> Callable[[float], bool] | None:
     if text is None:
         return None
-    found = re.fullmatch(r"\s*(>=|<=|>|<|)\s*(\S+)\s*", text)
-    if found is None:
+    match = re.fullmatch(r"\s*(>=|<=|>|<|)\s*(\S+)\s*", text)
+    if match is None:
         raise UsageError(f"{flag} {text!r}: not a valid threshold", f"quote the comparison: {flag} '>1000'")
-    compare, limit = _COMPARISONS[found[1]], parse(found[2])
+    compare, limit = _COMPARISONS[match[1]], parse(match[2])
     return lambda value: compare(value, limit)
 
 

@@ -192,41 +192,41 @@ SUMMARY: Final = (
 """Of --summary: a row for each group."""
 
 
-def items_of(found: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool) -> Iterator[LaggingGroup]:
+def items_of(lags: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool) -> Iterator[LaggingGroup]:
     """One by one, each shown before the next is made; what was found goes away meanwhile."""
-    found.groups.reverse()
-    while found.groups:
-        yield group_item(monitor.judge(found.groups.pop()), now_ms, summary)
+    lags.groups.reverse()
+    while lags.groups:
+        yield group_item(monitor.judge(lags.groups.pop()), now_ms, summary)
 
 
 def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
     """Return a group as it is listed; with `summary`, without its partitions."""
-    found, verdict = judged.found, judged.verdict
-    rows = list(zip(found.partitions, judged.partitions, strict=True))
+    lag, verdict = judged.found, judged.verdict
+    rows = list(zip(lag.partitions, judged.partitions, strict=True))
     ages = [age for entry, _ in rows if (age := _time_lag_ms(entry, now_ms)) is not None]
     worst = next((entry for entry, row_verdict in rows if row_verdict.word == verdict.word), None)
     return {
-        "name": found.group.name,
-        "type": found.group.kind,
-        "state": found.group.state,
-        "total_lag": found.total,
-        "total_uncommitted_lag": None if found.total is None else found.total + found.held_back,
-        "time_lag_ms": max(ages, default=None) if _all_ages(found.partitions) else None,
-        "time_lag_is_minimum": any(entry.front_until is not None for entry in found.partitions),
+        "name": lag.group.name,
+        "type": lag.group.kind,
+        "state": lag.group.state,
+        "total_lag": lag.total,
+        "total_uncommitted_lag": None if lag.total is None else lag.total + lag.held_back,
+        "time_lag_ms": max(ages, default=None) if _all_ages(lag.partitions) else None,
+        "time_lag_is_minimum": any(entry.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
-        "reason": _reason(verdict, found.partitions),
-        "remedy": _remedy(found, worst, verdict),
+        "reason": _reason(verdict, lag.partitions),
+        "remedy": _remedy(lag, worst, verdict),
         "blocked_records": sum(entry.held_back for entry, row_verdict in rows if row_verdict.word == "blocked"),
         "blocked_ms": None if verdict.blocked_s is None else round(verdict.blocked_s * 1000),
-        "member_count": len(found.group.members),
+        "member_count": len(lag.group.members),
         "partition_count": len(rows),
         "unknown_count": sum(entry.lag is None for entry, _ in rows),
-        "share": group_figures(found.partitions) if found.group.kind == "share" else None,
-        "repartition_lag": found.repartition_lag,
-        "statuses": status_items(found.statuses),
-        "partitions": [] if summary else [_row(found, entry, row_verdict, now_ms) for entry, row_verdict in rows],
+        "share": group_figures(lag.partitions) if lag.group.kind == "share" else None,
+        "repartition_lag": lag.repartition_lag,
+        "statuses": status_items(lag.statuses),
+        "partitions": [] if summary else [_row(lag, entry, row_verdict, now_ms) for entry, row_verdict in rows],
     }
 
 

@@ -43,13 +43,13 @@ class LagMonitor:
     ) -> FoundGroups:
         """The groups as they are now. `times`: as `lag_of_groups` has it. `commit_times`: learn the commit intervals
         in the first look too."""
-        found = lag_of_groups(cluster, self._wanted, deadline, times=times, markers=self._markers, topics=self._topics)
-        found = with_whole_topics(cluster, found, deadline, self._topics)
-        self._window.add(self._clock(), found.groups)
+        lags = lag_of_groups(cluster, self._wanted, deadline, times=times, markers=self._markers, topics=self._topics)
+        lags = with_whole_topics(cluster, lags, deadline, self._topics)
+        self._window.add(self._clock(), lags.groups)
         self.looks += 1
         if self.looks > 1 or commit_times:
-            self._learn_intervals(cluster, found.groups, deadline)
-        return found
+            self._learn_intervals(cluster, lags.groups, deadline)
+        return lags
 
     def _learn_intervals(self, cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> None:
         if behind := [lag.group.name for lag in lags if lag.group.members and lag.total and lag.group.kind != SHARE]:

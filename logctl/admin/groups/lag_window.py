@@ -240,14 +240,14 @@ Known = list[tuple[_Kept, Sequence[int]]]
 def _known(past: Sequence[_Kept], places: tuple[TopicPartition, ...]) -> Known:
     """Each look with where in it the places of the last look are found; -1 where they are not."""
     numbers = range(len(places))
-    found: Known = []
+    indexed: Known = []
     for kept in past:
         if kept.places is places:
-            found.append((kept, numbers))
+            indexed.append((kept, numbers))
         else:
             at = {place: number for number, place in enumerate(kept.places)}
-            found.append((kept, [at.get(place, -1) for place in places]))
-    return found
+            indexed.append((kept, [at.get(place, -1) for place in places]))
+    return indexed
 
 
 def _looks(known: Iterable[tuple[_Kept, Sequence[int]]], number: int) -> list[LagSample]:

@@ -68,14 +68,14 @@ class MarkerFilter:
         """Smallest lag first."""
         if not topics:
             return []
-        found = (
+        positions = (
             position
             for position, end in ends.items()
             if position[0] in topics
             and position not in self._with_record
             and self._empty_until.get(position, position[2]) < end
         )
-        return sorted(found, key=lambda position: ends[position] - position[2])
+        return sorted(positions, key=lambda position: ends[position] - position[2])
 
     def _fetch(
         self, cluster: Cluster, positions: list[Position], ends: Mapping[Position, int], deadline: Deadline

@@ -100,7 +100,7 @@ class RemoveMembers(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         snapshot.raise_any_failure()
         title = f"remove members of group {self.group}"
-        missing = [name for name in self.named or () if not any(_is_called(one, name) for one in self.present)]
+        missing = [name for name in self.named or () if not any(_is_called(member, name) for member in self.present)]
         if missing:
             raise OperationFailed(
                 f"group {self.group} has no member {' or '.join(missing)}",

@@ -49,19 +49,20 @@ def peek(
             f"the number of records to show around a committed offset must be from 0 to {MOST}",
             f"give --before and --after record counts of 0 or more that add up to at most {MOST}",
         )
-    found = lag_of_groups(cluster, GroupSelection((group,)), deadline, times=False)
-    found = with_whole_topics(cluster, found, deadline)
-    partitions = [entry for lag in found.groups for entry in lag.partitions if not scope or _is_in(entry, scope)]
+    lags = lag_of_groups(cluster, GroupSelection((group,)), deadline, times=False)
+    lags = with_whole_topics(cluster, lags, deadline)
+    partitions = [entry for lag in lags.groups for entry in lag.partitions if not scope or _is_in(entry, scope)]
     entries = [
         entry for entry in partitions if entry.committed is not None and entry.end is not None and (scope or entry.lag)
     ]
-    failures = dict(found.failures)
-    unread = _read(cluster, {_place(one): _unread(one, after) for one in entries}, failures, deadline)
-    read = _read(cluster, {_place(one): _before(one, before) for one in entries}, failures, deadline)
+    failures = dict(lags.failures)
+    unread = _read(cluster, {_place(entry): _unread(entry, after) for entry in entries}, failures, deadline)
+    read = _read(cluster, {_place(entry): _before(entry, before) for entry in entries}, failures, deadline)
     peeked = [
-        Peeked(group, one, _last(read.get(_place(one), ()), before), unread.get(_place(one), ())) for one in entries
+        Peeked(group, entry, _last(read.get(_place(entry), ()), before), unread.get(_place(entry), ()))
+        for entry in entries
     ]
-    shown = FoundGroups([one for one in peeked if one.unread or scope], failures, found.cluster_id)
+    shown = FoundGroups([partition for partition in peeked if partition.unread or scope], failures, lags.cluster_id)
     return shown, list(filter(is_unstarted, partitions))
 
 
@@ -73,8 +74,8 @@ def records_between(cluster: Cluster, spans: Iterable[tuple[TopicPartition, int,
     if len(filled) != 1 or count > MOST:
         return count
     [(place, begin, end)] = filled
-    found = glance(cluster, {place: Span(begin, end, count)}, deadline).found.get(place)
-    return len(found.records) if found and found.records else count
+    sample = glance(cluster, {place: Span(begin, end, count)}, deadline).found.get(place)
+    return len(sample.records) if sample and sample.records else count
 
 
 def _place(entry: PartitionLag) -> TopicPartition:

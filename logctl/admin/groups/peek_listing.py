@@ -124,7 +124,7 @@ def _glance(text: str | None) -> str | None:
 
 
 def _headers(headers: list[PeekedHeader]) -> str | None:
-    return ",".join(f"{one['name']}={or_dash(one['value'])}" for one in headers) or None
+    return ",".join(f"{header['name']}={or_dash(header['value'])}" for header in headers) or None
 
 
 def _headline(item: Mapping[str, Any]) -> str:

@@ -99,10 +99,10 @@ class GroupReader:
 
     def _take_all(self, partitions: list[TopicPartition], deadline: Deadline) -> None:
         described = describe(self._coordinators, {self._group: None}, deadline)
-        found = described.groups.get(self._group)
-        if found is not None and is_live({"state": found.state}):
-            members = [member.sentence for member in found.members]
-            raise live_group(self._group, {"state": found.state, "members": members})
+        group = described.groups.get(self._group)
+        if group is not None and is_live({"state": group.state}):
+            members = [member.sentence for member in group.members]
+            raise live_group(self._group, {"state": group.state, "members": members})
         if partitions:
             self._on_assigned(set(partitions), deadline)
 
@@ -141,11 +141,11 @@ class GroupReader:
     def _committed_offsets(self, deadline: Deadline) -> Mapping[TopicPartition, int]:
         failures: dict[str, LogctlError] = {}
         without_members = Group(self._group, "", "", "", "", self._coordinators.of[self._group], ())
-        found = positions_of(self._coordinators, {self._group: without_members}, failures, deadline)
+        positions = positions_of(self._coordinators, {self._group: without_members}, failures, deadline)
         for failure in failures.values():
             raise failure
         return {
             (topic, entry.partition_index): entry.committed_offset
-            for topic, entries in found.get(self._group, {}).items()
+            for topic, entries in positions.get(self._group, {}).items()
             for entry in entries
         }

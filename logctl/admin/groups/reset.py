@@ -66,12 +66,12 @@ class ResetTarget(NamedTuple):
 
 def parse_iso_duration_ms(text: str) -> int:
     """'P1DT2H', 'PT30M', 'PT1.5S' in milliseconds. Raises UsageError."""
-    found = _DURATION.fullmatch(text.strip())
-    if found is None or not any(found.group(number) for number in range(2, 6)):
+    match = _DURATION.fullmatch(text.strip())
+    if match is None or not any(match.group(number) for number in range(2, 6)):
         raise UsageError(f"{text!r} is not an ISO 8601 duration", "write P1D, PT2H, PT30M or P1DT2H30M")
-    days, hours, minutes, seconds = (float(part or 0) for part in found.groups()[1:])
+    days, hours, minutes, seconds = (float(part or 0) for part in match.groups()[1:])
     span_ms = round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000)
-    return -span_ms if found[1] else span_ms
+    return -span_ms if match[1] else span_ms
 
 
 def parse_scope(words: Iterable[str]) -> tuple[tuple[str, tuple[int, ...] | None], ...]:
@@ -270,8 +270,8 @@ def prepare(
 def _existing(cluster: Cluster, places: Sequence[TopicPartition], deadline: Deadline) -> tuple[TopicPartition, ...]:
     if not places:
         return ()
-    found = cluster.refresh(deadline, sorted({topic for topic, _ in places})).topics
-    there = {(topic.name, entry.partition_index) for topic in found for entry in topic.partitions}
+    topics = cluster.refresh(deadline, sorted({topic for topic, _ in places})).topics
+    there = {(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions}
     return tuple(at for at in places if at in there)
 
 
@@ -289,12 +289,12 @@ def _partitions(
     missing = [name for name, _ in wanted if not counts.get(name)]
     if missing:
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])
-    found: dict[TopicPartition, None] = {}
+    partitions: dict[TopicPartition, None] = {}
     for name, numbers in wanted:
         for number in range(counts[name]) if numbers is None else numbers:
             if number >= counts[name]:
                 raise UnknownPartition(
                     f"topic {name} has partitions 0 to {counts[name] - 1}; {number} is not one of them"
                 )
-            found[name, number] = None
-    return found
+            partitions[name, number] = None
+    return partitions

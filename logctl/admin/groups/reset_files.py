@@ -101,7 +101,7 @@ def _delimiter(lines: list[str]) -> str:
     first = next((line for line in lines if line.strip()), "")[: csv.field_size_limit()]
     if first.startswith("sep="):
         return first[4:5].strip('"') or ","
-    return next((one for one in ",;\t" if len(next(csv.reader([first], delimiter=one))) >= 3), ",")
+    return next((sign for sign in ",;\t" if len(next(csv.reader([first], delimiter=sign))) >= 3), ",")
 
 
 def _columns(titles: list[str], where: str) -> list[int]:

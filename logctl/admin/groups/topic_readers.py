@@ -29,8 +29,8 @@ class FoundReaders(NamedTuple):
 def topic_readers(cluster: Cluster, deadline: Deadline) -> FoundReaders:
     """Among the groups that the user may describe; active groups first. Raises when no broker answers."""
     coordinators = Coordinators(cluster)
-    found = describe_groups(coordinators, GroupSelection(), deadline)
-    groups, failures = {group.name: group for group in found.groups}, dict(found.failures)
+    described = describe_groups(coordinators, GroupSelection(), deadline)
+    groups, failures = {group.name: group for group in described.groups}, dict(described.failures)
     committed = positions_of(coordinators, groups, failures, deadline)
     by_topic: dict[str, list[TopicReader]] = {}
     for name, group in groups.items():

@@ -32,11 +32,11 @@ _START_SETTING: Final = "share.auto.offset.reset"
 
 
 def with_whole_topics(
-    cluster: Cluster, found: FoundGroups, deadline: Deadline, topics: Collection[str] | None = None
+    cluster: Cluster, measured: FoundGroups, deadline: Deadline, topics: Collection[str] | None = None
 ) -> FoundGroups:
     """Return the answer of `lag_of_groups` with the other partitions of each group's topics, or of `topics` only.
     Leaders are asked only about partitions that a group lacks."""
-    lags = _with_topologies(cluster, found.groups, deadline)
+    lags = _with_topologies(cluster, measured.groups, deadline)
     counts = Counter(topic for topic, _ in cluster.leaders)
     lacking = [_incomplete_topics(lag, counts, topics) for lag in lags]
     names = sorted({topic for of_group in lacking for topic in of_group})
@@ -49,10 +49,10 @@ def with_whole_topics(
             wanted.setdefault(topic, set()).add(number)
     if wanted:
         ends = edges(cluster, wanted, deadline)
-        found.failures.update(ends.failures)
+        measured.failures.update(ends.failures)
         lags = [_with_rows(lag, places, ends) for lag, places in zip(lags, absent, strict=True)]
     lags = _with_waiting_counted(cluster, lags, deadline)
-    return found._replace(groups=[with_unread_counted(lag) if lag.group.kind == STREAMS else lag for lag in lags])
+    return measured._replace(groups=[with_unread_counted(lag) if lag.group.kind == STREAMS else lag for lag in lags])
 
 
 def with_unread_counted(lag: GroupLag) -> GroupLag:

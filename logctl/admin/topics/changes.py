@@ -89,13 +89,13 @@ class CombinedOperation(NamedTuple):
 
 def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
     """Everything that each of them wants."""
-    every = any(one.topics is None for one in wants)
+    every = any(request.topics is None for request in wants)
     return SnapshotRequest(
-        None if every else tuple(dict.fromkeys(name for one in wants for name in one.topics or ())),
-        any(one.configs for one in wants),
-        any(one.near for one in wants),
-        tuple(dict.fromkeys(entity for one in wants for entity in one.settings)),
-        tuple(dict.fromkeys(look for one in wants for look in one.resources)),
+        None if every else tuple(dict.fromkeys(name for request in wants for name in request.topics or ())),
+        any(request.configs for request in wants),
+        any(request.near for request in wants),
+        tuple(dict.fromkeys(entity for request in wants for entity in request.settings)),
+        tuple(dict.fromkeys(look for request in wants for look in request.resources)),
     )
 
 
@@ -205,7 +205,7 @@ class CreateTopic(NamedTuple):
         if "." in self.name and "_" in self.name:
             yield "a topic name with both '.' and '_' can collide with another topic in metric names"
         yield from short_retention_warnings(self.name, self.configs)
-        defaults = {one.name.removeprefix("log."): one.value for one in settings_known(snapshot, OF_BROKERS)}
+        defaults = {config.name.removeprefix("log."): config.value for config in settings_known(snapshot, OF_BROKERS)}
         yield from local_size_warnings(self.name, {**defaults, **self.configs})
 
 

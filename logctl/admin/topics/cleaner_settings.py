@@ -74,17 +74,17 @@ class OpenTrigger(NamedTuple):
 
 def open_triggers(cluster_id: str | None) -> dict[str, OpenTrigger]:
     """By topic, from the journal of this machine."""
-    found: dict[str, OpenTrigger] = {}
+    triggers: dict[str, OpenTrigger] = {}
     for record in read_history(Journal()).records:
         for number, step in enumerate(record.document.get("steps", ())):
             if record.cluster_id != cluster_id or step.get("action") != BY_SETTINGS or number not in record.steps:
                 continue
             for topic, recorded in step["arguments"]["before"].items():
                 # Journals of earlier releases have no `restored`, and may hold temporary values as the operator's.
-                before = operator_settings(recorded, found.pop(topic, None))
+                before = operator_settings(recorded, triggers.pop(topic, None))
                 if topic not in record.restored and (record.step(number).state != DONE or before != recorded):
-                    found[topic] = OpenTrigger(record.plan_id, before, record.pid if record.running else None)
-    return found
+                    triggers[topic] = OpenTrigger(record.plan_id, before, record.pid if record.running else None)
+    return triggers
 
 
 def operator_settings(now: TopicSettings, trigger: OpenTrigger | None) -> dict[str, str | None]:
@@ -173,8 +173,8 @@ def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> t
 def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
     """How long the cleaner rests when nothing is due."""
     broker = Entity("broker", str(min(cluster.brokers)))
-    found = {config.name: config.value for config in describe_settings(cluster, broker, deadline, (_BACKOFF,))}
-    return int(found.get(_BACKOFF) or 15_000) / 1000
+    values = {config.name: config.value for config in describe_settings(cluster, broker, deadline, (_BACKOFF,))}
+    return int(values.get(_BACKOFF) or 15_000) / 1000
 
 
 class LogSizes:
@@ -250,10 +250,10 @@ def _wait_for_cleaner(
 
 def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str, LogctlError | None]:
     """Give the topics the operator's values, and close their triggers in the journal. Returns outcomes by topic."""
-    found = describe_each(session.cluster, [Entity("topic", name) for name in before], session.deadline, TEMPORARY)
-    outcomes: dict[str, LogctlError | None] = {entity.name: error for entity, error in found.missing.items()}
+    described = describe_each(session.cluster, [Entity("topic", name) for name in before], session.deadline, TEMPORARY)
+    outcomes: dict[str, LogctlError | None] = {entity.name: error for entity, error in described.missing.items()}
     wanted: dict[str, TopicSettings] = {}
-    for (_, topic), configs in found.answers.items():
+    for (_, topic), configs in described.answers.items():
         now = {config.name: config.value for config in configs if config.is_set}
         # A value that looks restored is sent too: the broker may not show the temporary one yet.
         others = [name for name, old in before[topic].items() if now.get(name) not in (old, TEMPORARY[name])]

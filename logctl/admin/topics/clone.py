@@ -42,10 +42,10 @@ def definition_of(topic: Topic, moving: Moves | None = None) -> Definition:
 
 def read_definition(cluster: Cluster, name: str, deadline: Deadline) -> Definition:
     """The definition of a topic of this cluster. Raises OperationFailed, with near names, when there is none."""
-    found = describe_topics(cluster, TopicSelection((name,)), deadline)
-    for failure in found.failures.values():
+    described = describe_topics(cluster, TopicSelection((name,)), deadline)
+    for failure in described.failures.values():
         raise failure
-    return definition_of(found.topics[0], found.moving)
+    return definition_of(described.topics[0], described.moving)
 
 
 class CloneFrom(NamedTuple):

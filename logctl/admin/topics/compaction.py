@@ -105,14 +105,14 @@ def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadlin
     _refuse_others(topics, compacted, failures)
     places = [place for place in cluster.leaders if place[0] in compacted]
     sizes = leader_sizes(cluster, places, deadline)
-    found = []
+    replicas = []
     for place in sorted(places):
         ratio = compacted[place[0]].get(_RATIO)
         leader = cluster.leaders[place].node_id
         state = "unknown" if leader >= 0 else "no leader"
         limit = None if ratio is None or ratio.value is None else float(ratio.value)
-        found.append(CompactedReplica(place, leader, True, state, sizes.get(place), min_dirty_ratio=limit))
-    return CompactionStatus(found, failures, is_exact=False)
+        replicas.append(CompactedReplica(place, leader, True, state, sizes.get(place), min_dirty_ratio=limit))
+    return CompactionStatus(replicas, failures, is_exact=False)
 
 
 def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:
@@ -131,11 +131,11 @@ def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> li
 
 
 def _existing(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:
-    found = cluster.refresh(deadline, topics or None).topics
-    missing = [topic.name for topic in found if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]
+    described = cluster.refresh(deadline, topics or None).topics
+    missing = [topic.name for topic in described if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]
     if missing:
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])
-    return [topic.name for topic in found]
+    return [topic.name for topic in described]
 
 
 def _compacted(
@@ -143,12 +143,12 @@ def _compacted(
 ) -> tuple[dict[str, dict[str, Config]], dict[str, LogctlError]]:
     """The settings of the topics that are compacted, by topic and name."""
     wanted = (_POLICY, *TEMPORARY)
-    found = describe_each(cluster, [Entity("topic", name) for name in names], deadline, wanted)
-    each = {entity.name: {config.name: config for config in configs} for entity, configs in found.answers.items()}
+    described = describe_each(cluster, [Entity("topic", name) for name in names], deadline, wanted)
+    each = {entity.name: {config.name: config for config in configs} for entity, configs in described.answers.items()}
     compacted = {
         name: configs for name, configs in each.items() if _POLICY in configs and "compact" in configs[_POLICY].shown
     }
-    return compacted, {entity.name: error for entity, error in found.missing.items()}
+    return compacted, {entity.name: error for entity, error in described.missing.items()}
 
 
 def _refuse_others(
@@ -246,7 +246,8 @@ class CompactNow(NamedTuple):
             where = place_text(leaderless[0])
             raise OperationFailed(f"partition {where} has no leader, so it cannot be compacted", hint)
         settings = {
-            name: {one: _own(configs.get(one)) for one in (_POLICY, *TEMPORARY)} for name, configs in compacted.items()
+            name: {setting: _own(configs.get(setting)) for setting in (_POLICY, *TEMPORARY)}
+            for name, configs in compacted.items()
         }
         has_request = cluster.offers("CompactPartitions")
         left_open = {} if has_request else open_triggers(cluster.cluster_id)
@@ -256,14 +257,14 @@ class CompactNow(NamedTuple):
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """What is set on each topic itself of the settings that decide about its cleaning."""
-    found = describe_each(
+    described = describe_each(
         session.cluster, [Entity("topic", name) for name in names], session.deadline, (_POLICY, *TEMPORARY)
     )
     states: dict[str, State] = {
         entity.name: {"configs": {config.name: _own(config) for config in configs}}
-        for entity, configs in found.answers.items()
+        for entity, configs in described.answers.items()
     }
-    return ObservedStates(states, {entity.name: error for entity, error in found.missing.items()})
+    return ObservedStates(states, {entity.name: error for entity, error in described.missing.items()})
 
 
 def _own(config: Config | None) -> str | None:
@@ -345,9 +346,14 @@ def _trigger(cluster: Cluster, places: Sequence[TopicPartition], waits: bool, de
     afterwards = Deadline(deadline.timeout_s, whole=deadline)
     sizes.update(leader_sizes(cluster, places, afterwards))
     chosen = set(places)
-    leaders = [one for one in _reported(cluster, topics, afterwards).replicas if one.is_leader]
+    leaders = [replica for replica in _reported(cluster, topics, afterwards).replicas if replica.is_leader]
     for topic in topics:
-        _explain(topic, [one for one in leaders if one.place[0] == topic and one.place in chosen], sizes, outcomes)
+        _explain(
+            topic,
+            [replica for replica in leaders if replica.place[0] == topic and replica.place in chosen],
+            sizes,
+            outcomes,
+        )
     return outcomes
 
 
@@ -360,10 +366,10 @@ def _still_running(topic: str, sizes: LogSizes) -> str:
 def _explain(topic: str, leaders: Sequence[CompactedReplica], sizes: LogSizes, outcomes: ExplainedOutcomes) -> None:
     """Note the sizes. A topic fails if it did not shrink because its records may not be compacted yet."""
     resource = compaction_of(topic)
-    held = [one for one in leaders if one.held_by in _RELEASED_BY]
+    held = [replica for replica in leaders if replica.held_by in _RELEASED_BY]
     if held and not sizes.has_shrunk(topic) and outcomes[resource] is None:
         cause = held[0].held_by or ""
-        size = size_text(sum(one.held_bytes or 0 for one in held))
+        size = size_text(sum(replica.held_bytes or 0 for replica in held))
         article = "the " if cause == "last stable offset" else ""
         reason = f"{size} of records cannot be compacted yet because of {article}{cause}"
         outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
@@ -384,14 +390,16 @@ def _until_clean(
     while left and not deadline.expired:
         deadline.pause(_PAUSE_S)
         before = len(left)
-        for one in _reported(cluster, sorted({topic for (topic, _), _ in left}), deadline).replicas:
-            end = left.get((one.place, one.broker))
-            if end is not None and (one.failure or (one.first_dirty_offset or 0) >= end or one.state in _AT_REST):
-                del left[one.place, one.broker]
-                if one.failure:
-                    where = f"partition {place_text(one.place)} on broker {one.broker}"
-                    sentence = f"{where} cannot be compacted: {one.failure}"
-                    outcomes[compaction_of(one.place[0])] = OperationFailed(sentence)
+        for replica in _reported(cluster, sorted({topic for (topic, _), _ in left}), deadline).replicas:
+            end = left.get((replica.place, replica.broker))
+            if end is not None and (
+                replica.failure or (replica.first_dirty_offset or 0) >= end or replica.state in _AT_REST
+            ):
+                del left[replica.place, replica.broker]
+                if replica.failure:
+                    where = f"partition {place_text(replica.place)} on broker {replica.broker}"
+                    sentence = f"{where} cannot be compacted: {replica.failure}"
+                    outcomes[compaction_of(replica.place[0])] = OperationFailed(sentence)
         if len(left) < before:
             deadline.renew()
             yield Progressed("replica", total - len(left), total)

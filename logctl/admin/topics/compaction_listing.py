@@ -74,22 +74,22 @@ def is_settled(view: View) -> bool:
     return all(item["state"] in ("clean", "held", "dirty", "failed", "no leader") for item in view.items)
 
 
-def listed(one: CompactedReplica) -> ListedCompaction:
-    topic, number = one.place
+def listed(replica: CompactedReplica) -> ListedCompaction:
+    topic, number = replica.place
     return {
         "name": f"{topic}:{number}",
         "topic": topic,
         "partition": number,
-        "broker": one.broker,
-        "state": one.state,
-        "size_bytes": one.size_bytes,
-        "dirty_bytes": one.dirty_bytes,
-        "held_bytes": one.held_bytes,
-        "held_by": one.held_by,
-        "dirty_ratio": one.dirty_ratio,
-        "min_dirty_ratio": one.min_dirty_ratio,
-        "first_dirty_offset": one.first_dirty_offset,
-        "end_offset": one.end_offset,
-        "last_cleaned_ms": one.last_cleaned_ms,
-        "failure": one.failure,
+        "broker": replica.broker,
+        "state": replica.state,
+        "size_bytes": replica.size_bytes,
+        "dirty_bytes": replica.dirty_bytes,
+        "held_bytes": replica.held_bytes,
+        "held_by": replica.held_by,
+        "dirty_ratio": replica.dirty_ratio,
+        "min_dirty_ratio": replica.min_dirty_ratio,
+        "first_dirty_offset": replica.first_dirty_offset,
+        "end_offset": replica.end_offset,
+        "last_cleaned_ms": replica.last_cleaned_ms,
+        "failure": replica.failure,
     }

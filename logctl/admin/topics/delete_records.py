@@ -112,7 +112,7 @@ class Trim(NamedTuple):
             tuple(so)
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
-            _emptied([one for one, (cut, seen) in cuts.items() if cut == seen["end"]]),
+            _emptied([place for place, (cut, seen) in cuts.items() if cut == seen["end"]]),
             snapshot.cluster_id,
             SnapshotRequest(tuple(compacted), resources=tuple(map(_log, cuts))),
         ).with_implied_changes()
@@ -238,10 +238,10 @@ def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadl
 
 
 def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[TopicPartition]:
-    found = {topic.name: topic for topic in cluster.refresh(deadline, wanted).topics}
+    topics = {topic.name: topic for topic in cluster.refresh(deadline, wanted).topics}
     places: list[TopicPartition] = []
     for name, numbers in wanted.items():
-        topic = found[name]
+        topic = topics[name]
         if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
             raise unknown_topics([name], [other.name for other in cluster.refresh(deadline, None).topics])
         if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
@@ -281,7 +281,7 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
     document, entries = read_partition_file(text, path, _FORM)
     if document.get("version", 1) != 1:
         raise UsageError(f"{path}: file format version {document['version']!r} is not supported; use 1", _FORM)
-    return {one.place: whole_number(one.fields, "offset", LATEST, one.where, _FORM) for one in entries}
+    return {entry.place: whole_number(entry.fields, "offset", LATEST, entry.where, _FORM) for entry in entries}
 
 
 # -- looking ---------------------------------------------------------------------------------------------------------
@@ -291,9 +291,9 @@ def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each log ('orders:3') as {"start", "end", "size_bytes"}; the size None if it is not reported."""
     cluster, deadline = session.cluster, session.deadline
     places = [parse_place(name) for name in names]
-    found = cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics
-    failures = _unreadable(found, places)
-    there = {(topic.name, entry.partition_index) for topic in found for entry in topic.partitions}
+    topics = cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics
+    failures = _unreadable(topics, places)
+    there = {(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions}
     known = [place for place in places if place in there and place_text(place) not in failures]
     starts = list_offsets(cluster, dict.fromkeys(known, EARLIEST), False, deadline)
     ends = list_offsets(cluster, dict.fromkeys(known, LATEST), False, deadline)
@@ -305,10 +305,10 @@ def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates(states, failures)
 
 
-def _unreadable(found: Iterable[Any], places: Iterable[TopicPartition]) -> dict[str, LogctlError]:
+def _unreadable(described: Iterable[Any], places: Iterable[TopicPartition]) -> dict[str, LogctlError]:
     """Partitions without a leader, without waiting for one."""
     failures: dict[str, LogctlError] = {}
-    topics = {topic.name: topic for topic in found}
+    topics = {topic.name: topic for topic in described}
     for place in places:
         topic = topics[place[0]]
         if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE, errors.UNKNOWN_TOPIC_OR_PARTITION):

@@ -76,19 +76,21 @@ class Elect(NamedTuple):
         which = "preferred leaders" if self.kind is ElectionType.PREFERRED else "leaders, allowing unclean election"
         title = f"elect {which}"
         chosen = self._chosen(snapshot)
-        candidates = {place: one for place, one in chosen.items() if self._needed(one)}
-        hopeless = {place: why for place, one in candidates.items() if (why := self._why_not(one, snapshot))}
+        candidates = {place: partition for place, partition in chosen.items() if self._needed(partition)}
+        hopeless = {
+            place: why for place, partition in candidates.items() if (why := self._why_not(partition, snapshot))
+        }
         warnings = tuple(f"partition {place_text(place)}: {why}" for place, why in hopeless.items())
         if not candidates:
             return Plan(title, notes=self._already(chosen), cluster_id=snapshot.cluster_id)
         if len(hopeless) == len(candidates):
             raise OperationFailed(f"no leader can be elected: {'; '.join(warnings[:_NAMED_AT_MOST])}", _HOPE)
         named = self.places is not None
-        elected = {place: one for place, one in candidates.items() if named or place not in hopeless}
+        elected = {place: partition for place, partition in candidates.items() if named or place not in hopeless}
         resources = tuple(_resource(place) for place in elected)
         return Plan(
             title,
-            tuple(self._change(place, one) for place, one in elected.items()),
+            tuple(self._change(place, partition) for place, partition in elected.items()),
             (self._step(list(elected)),),
             (),
             warnings + self._warnings(list(elected)),
@@ -99,7 +101,11 @@ class Elect(NamedTuple):
     def _chosen(self, snapshot: Snapshot) -> dict[TopicPartition, Partition]:
         """The partitions meant. Raises OperationFailed for one that does not exist."""
         if self.places is None:
-            return {(topic.name, one.number): one for topic in snapshot.topics.values() for one in topic.partitions}
+            return {
+                (topic.name, partition.number): partition
+                for topic in snapshot.topics.values()
+                for partition in topic.partitions
+            }
         chosen: dict[TopicPartition, Partition] = {}
         for name, numbers in self.places.items():
             snapshot.raise_failure(name)
@@ -108,20 +114,24 @@ class Elect(NamedTuple):
             chosen.update(_of_topic(snapshot.topics[name], numbers))
         return chosen
 
-    def _needed(self, one: Partition) -> bool:
+    def _needed(self, partition: Partition) -> bool:
         if self.kind is ElectionType.UNCLEAN:
-            return one.leader is None
-        return bool(one.replicas) and one.leader != one.replicas[0]
+            return partition.leader is None
+        return bool(partition.replicas) and partition.leader != partition.replicas[0]
 
-    def _why_not(self, one: Partition, snapshot: Snapshot) -> str:
+    def _why_not(self, partition: Partition, snapshot: Snapshot) -> str:
         """Why there is no candidate; empty when there is one."""
         if self.kind is ElectionType.UNCLEAN:
-            alive = [broker for broker in one.replicas if broker in snapshot.brokers and broker not in one.offline]
+            alive = [
+                broker
+                for broker in partition.replicas
+                if broker in snapshot.brokers and broker not in partition.offline
+            ]
             return "" if alive else "no replica of the partition is online"
-        preferred = one.replicas[0]
+        preferred = partition.replicas[0]
         if preferred not in snapshot.brokers:
             return f"the preferred leader, broker {preferred}, is offline"
-        return "" if preferred in one.isr else f"the preferred leader, broker {preferred}, is not in sync"
+        return "" if preferred in partition.isr else f"the preferred leader, broker {preferred}, is not in sync"
 
     def _already(self, fine: Mapping[TopicPartition, Partition]) -> tuple[str, ...]:
         if not fine:
@@ -133,9 +143,9 @@ class Elect(NamedTuple):
         so = "are led by their preferred replicas" if preferred else "have a leader"
         return (f"{len(fine)} partitions {so} already",)
 
-    def _change(self, place: TopicPartition, one: Partition) -> Change:
+    def _change(self, place: TopicPartition, partition: Partition) -> Change:
         if self.kind is ElectionType.PREFERRED:
-            return Change(_resource(place), {"leader": one.leader}, {"leader": one.replicas[0]})
+            return Change(_resource(place), {"leader": partition.leader}, {"leader": partition.replicas[0]})
         return Change(_resource(place), {"has_leader": False}, {"has_leader": True})
 
     def _step(self, places: list[TopicPartition]) -> Step:
@@ -169,7 +179,7 @@ def _listed(places: list[TopicPartition]) -> str:
 
 
 def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[TopicPartition, Partition]:
-    there = {one.number: one for one in topic.partitions}
+    there = {partition.number: partition for partition in topic.partitions}
     for number in numbers or ():
         if number not in there:
             raise unknown_partition(topic.name, number, len(there))
@@ -184,11 +194,11 @@ _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0}]}'
 def read_places(text: str, path: str) -> dict[str, tuple[int, ...] | None]:
     """The partitions in a file as kafka-leader-election takes it: {"partitions": [{"topic", "partition"}]}. Raises
     UsageError that names the file and the line or the entry."""
-    found: dict[str, tuple[int, ...] | None] = {}
+    partitions: dict[str, tuple[int, ...] | None] = {}
     for entry in read_partition_file(text, path, _FORM).entries:
         topic, number = entry.place
-        found[topic] = (*(found.get(topic) or ()), number)
-    return found
+        partitions[topic] = (*(partitions.get(topic) or ()), number)
+    return partitions
 
 
 # -- looking and doing -----------------------------------------------------------------------------------------------
@@ -200,23 +210,23 @@ def observe_partitions(session: Session, names: tuple[str, ...]) -> ObservedStat
     states: dict[str, State] = {}
     failures: dict[str, LogctlError] = {}
     wanted = {*places}
-    for found in session.cluster.refresh(session.deadline, dict.fromkeys(topic for topic, _ in places)).topics:
-        if found.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE, errors.UNKNOWN_TOPIC_OR_PARTITION):
-            error = refusal(f"topic {found.name}", found.error_code)
-            failures.update({place_text(place): error for place in places if place[0] == found.name})
+    for topic in session.cluster.refresh(session.deadline, dict.fromkeys(topic for topic, _ in places)).topics:
+        if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE, errors.UNKNOWN_TOPIC_OR_PARTITION):
+            error = refusal(f"topic {topic.name}", topic.error_code)
+            failures.update({place_text(place): error for place in places if place[0] == topic.name})
             continue
-        for one in topic_from(found).partitions:
-            if (found.name, one.number) in wanted:
-                states[place_text((found.name, one.number))] = _state(one)
+        for partition in topic_from(topic).partitions:
+            if (topic.name, partition.number) in wanted:
+                states[place_text((topic.name, partition.number))] = _state(partition)
     return ObservedStates(states, failures)
 
 
-def _state(one: Partition) -> dict[str, Any]:
+def _state(partition: Partition) -> dict[str, Any]:
     return {
-        "leader": one.leader,
-        "has_leader": one.leader is not None,
-        "preferred": one.replicas[0] if one.replicas else None,
-        "isr": list(one.isr),
+        "leader": partition.leader,
+        "has_leader": partition.leader is not None,
+        "preferred": partition.replicas[0] if partition.replicas else None,
+        "isr": list(partition.isr),
     }
 
 

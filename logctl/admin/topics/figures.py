@@ -69,8 +69,8 @@ class FigureMeter:
         return [self._samples[name].figures for name in topics if name in self._samples]
 
     def _read(self, cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> None:
-        found = cluster.refresh(deadline, topics).topics
-        counts = {topic.name: len(topic.partitions) for topic in found if topic.partitions}
+        described = cluster.refresh(deadline, topics).topics
+        counts = {topic.name: len(topic.partitions) for topic in described if topic.partitions}
         offsets = edges(cluster, {name: range(count) for name, count in counts.items()}, deadline)
         now_s = self._clock()
         settings, _ = topic_configs(cluster, counts, deadline, [*_SETTINGS, TOPIC_SWITCH])

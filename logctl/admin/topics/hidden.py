@@ -29,7 +29,7 @@ def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: De
         directories = describe_log_dirs(cluster, deadline.at_most(_REQUEST_S), running).found if running else []
     except LogctlError:
         return {}
-    unlisted = {(found.broker, replica.topic) for found in directories for replica in found.replicas}
+    unlisted = {(directory.broker, replica.topic) for directory in directories for replica in directory.replicas}
     unlisted = {(broker, topic) for broker, topic in unlisted if topic not in visible}
     denied = denied_topics(cluster, sorted({topic for _, topic in unlisted}), deadline) if unlisted else set()
     counts = {broker: sum((broker, topic) in unlisted for topic in denied) for broker in running}

@@ -203,28 +203,28 @@ def _listed(topic: Topic, replication_factor: int) -> ListedTopic:
     }
 
 
-def with_faults(topic: Topic, found: FoundTopics, faults: set[str]) -> Topic:
+def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
     """The topic with the partitions that have one of these faults; as it is, when none is asked about."""
     from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition
 
     if not faults:
         return topic
-    moving, least = found.moving or {}, found.min_isr.get(topic.name)
+    moving, least = selected.moving or {}, selected.min_isr.get(topic.name)
 
-    def kept(one: Partition) -> bool:
-        seen = ObservedPartition(one, moving.get((topic.name, one.number), STILL), least, found.live)
+    def kept(partition: Partition) -> bool:
+        seen = ObservedPartition(partition, moving.get((topic.name, partition.number), STILL), least, selected.live)
         return any(FILTERS[name](seen) for name in faults)
 
-    return topic._replace(partitions=tuple(one for one in topic.partitions if kept(one)))
+    return topic._replace(partitions=tuple(partition for partition in topic.partitions if kept(partition)))
 
 
-def described(topic: Topic, whole: Topic, found: FoundTopics) -> DescribedTopic:
+def described(topic: Topic, whole: Topic, selected: FoundTopics) -> DescribedTopic:
     from logctl.admin.topics.partitions import STILL, replication_factor
 
-    moving = found.moving
+    moving = selected.moving
     rows = [
-        partition_row(one, None if moving is None else moving.get((topic.name, one.number), STILL))
-        for one in topic.partitions
+        partition_row(partition, None if moving is None else moving.get((topic.name, partition.number), STILL))
+        for partition in topic.partitions
     ]
     return {
         "name": topic.name,
@@ -237,24 +237,24 @@ def described(topic: Topic, whole: Topic, found: FoundTopics) -> DescribedTopic:
     }
 
 
-def partition_row(one: Partition, move: PartitionReassignment | None) -> DescribedPartition:
+def partition_row(partition: Partition, move: PartitionReassignment | None) -> DescribedPartition:
     return {
-        "partition": one.number,
-        "leader": one.leader,
-        "leader_epoch": one.leader_epoch,
-        "replicas": list(one.replicas),
-        "isr": list(one.isr),
-        "offline": list(one.offline),
+        "partition": partition.number,
+        "leader": partition.leader,
+        "leader_epoch": partition.leader_epoch,
+        "replicas": list(partition.replicas),
+        "isr": list(partition.isr),
+        "offline": list(partition.offline),
         "adding": None if move is None else list(move.adding),
         "removing": None if move is None else list(move.removing),
-        "elr": None if one.elr is None else list(one.elr),
-        "last_known_elr": None if one.last_known_elr is None else list(one.last_known_elr),
+        "elr": None if partition.elr is None else list(partition.elr),
+        "last_known_elr": None if partition.last_known_elr is None else list(partition.last_known_elr),
     }
 
 
 def with_moves(columns: Sequence[Column]) -> list[Column]:
     """During a reassignment every listing shows the replicas that are added and removed."""
-    return [one._replace(wide=False) if one.title in ("ADDING", "REMOVING") else one for one in columns]
+    return [column._replace(wide=False) if column.title in ("ADDING", "REMOVING") else column for column in columns]
 
 
 def sized(topic: TopicSize, bytes_in_per_s: float | None = None) -> SizedTopic:
@@ -265,7 +265,8 @@ def sized(topic: TopicSize, bytes_in_per_s: float | None = None) -> SizedTopic:
         "size_bytes": topic.all_bytes,
         "complete": topic.complete,
         "brokers": [
-            {"broker": one.broker, "replicas": one.replicas, "size_bytes": one.size_bytes} for one in topic.brokers
+            {"broker": share.broker, "replicas": share.replicas, "size_bytes": share.size_bytes}
+            for share in topic.brokers
         ],
     }
     if bytes_in_per_s is not None:

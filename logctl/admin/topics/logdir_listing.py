@@ -49,7 +49,7 @@ LISTED = Listing(
         size("USED", "used_bytes"),
         size("FREE", "usable_bytes"),
         size("TOTAL", "total_bytes", spare=USEFUL),
-        Column("STATE", lambda one: one["error"] or ("cordoned" if one["cordoned"] else "ok")),
+        Column("STATE", lambda log_dir: log_dir["error"] or ("cordoned" if log_dir["cordoned"] else "ok")),
     ),
     also=OfCluster,
 )
@@ -71,30 +71,30 @@ DESCRIBED = Listing(
 
 
 def place(held: tuple[BrokerLogDir, LogDirReplica]) -> tuple[int, str, int, bool]:
-    one, replica = held
-    return one.broker, replica.topic, replica.partition, replica.is_future
+    log_dir, replica = held
+    return log_dir.broker, replica.topic, replica.partition, replica.is_future
 
 
-def listed(one: BrokerLogDir) -> ListedLogDir:
-    well = one.failure is None
+def listed(log_dir: BrokerLogDir) -> ListedLogDir:
+    well = log_dir.failure is None
     return {
-        "name": f"{one.broker}:{one.path}",
-        "broker": one.broker,
-        "path": one.path,
-        "total_bytes": one.total_bytes,
-        "usable_bytes": one.usable_bytes,
-        "used_bytes": one.size_bytes if well else None,
-        "replicas": len(one.replicas) if well else None,
-        "cordoned": one.cordoned,
-        "error": "" if one.failure is None else one.failure.kafka_name,
+        "name": f"{log_dir.broker}:{log_dir.path}",
+        "broker": log_dir.broker,
+        "path": log_dir.path,
+        "total_bytes": log_dir.total_bytes,
+        "usable_bytes": log_dir.usable_bytes,
+        "used_bytes": log_dir.size_bytes if well else None,
+        "replicas": len(log_dir.replicas) if well else None,
+        "cordoned": log_dir.cordoned,
+        "error": "" if log_dir.failure is None else log_dir.failure.kafka_name,
     }
 
 
-def held(one: BrokerLogDir, replica: LogDirReplica) -> HeldReplica:
+def held(log_dir: BrokerLogDir, replica: LogDirReplica) -> HeldReplica:
     return {
         "name": f"{replica.topic}:{replica.partition}",
-        "broker": one.broker,
-        "path": one.path,
+        "broker": log_dir.broker,
+        "path": log_dir.path,
         "topic": replica.topic,
         "partition": replica.partition,
         "size_bytes": replica.size_bytes,

@@ -59,30 +59,34 @@ def _moving(entry: Mapping[str, Any]) -> str | None:
     return " ".join(changed) or None
 
 
-def items_of(found: FoundTopics) -> Iterator[ListedPartition]:
+def items_of(selected: FoundTopics) -> Iterator[ListedPartition]:
     from logctl.admin.topics.partitions import STILL, ObservedPartition
 
-    moving = found.moving or {}
-    for topic in found.topics:
-        least = found.min_isr.get(topic.name)
-        for one in topic.partitions:
-            move = moving.get((topic.name, one.number), STILL)
-            yield _item(topic.name, ObservedPartition(one, move, least, found.live), has_moves=found.moving is not None)
+    moving = selected.moving or {}
+    for topic in selected.topics:
+        least = selected.min_isr.get(topic.name)
+        for partition in topic.partitions:
+            move = moving.get((topic.name, partition.number), STILL)
+            yield _item(
+                topic.name,
+                ObservedPartition(partition, move, least, selected.live),
+                has_moves=selected.moving is not None,
+            )
 
 
 def _item(topic: str, seen: ObservedPartition, has_moves: bool) -> ListedPartition:
     from logctl.admin.topics.partitions import faults, place_text
 
-    one = seen.partition
+    partition = seen.partition
     return {
-        "name": place_text((topic, one.number)),
+        "name": place_text((topic, partition.number)),
         "topic": topic,
-        "partition": one.number,
-        "leader": one.leader,
-        "leader_epoch": one.leader_epoch,
-        "replicas": list(one.replicas),
-        "isr": list(one.isr),
-        "offline": list(one.offline),
+        "partition": partition.number,
+        "leader": partition.leader,
+        "leader_epoch": partition.leader_epoch,
+        "replicas": list(partition.replicas),
+        "isr": list(partition.isr),
+        "offline": list(partition.offline),
         "adding": list(seen.move.adding) if has_moves else None,
         "removing": list(seen.move.removing) if has_moves else None,
         "min_isr": seen.min_isr,

@@ -105,8 +105,8 @@ def _at_min_isr(seen: ObservedPartition) -> bool:
 
 
 def _no_preferred_leader(seen: ObservedPartition) -> bool:
-    one = seen.partition
-    return bool(one.replicas) and one.leader is not None and one.leader != one.replicas[0]
+    partition = seen.partition
+    return bool(partition.replicas) and partition.leader is not None and partition.leader != partition.replicas[0]
 
 
 def _too_few(seen: ObservedPartition) -> bool:
@@ -147,8 +147,12 @@ FILTERS: Final[Mapping[str, Callable[[ObservedPartition], bool]]] = {
 
 def faults(seen: ObservedPartition) -> tuple[str, ...]:
     """Everything that is wrong with a partition."""
-    one = seen.partition
-    if one.leader in seen.live and one.replicas[:1] == (one.leader,) and len(one.isr) == len(one.replicas):
+    partition = seen.partition
+    if (
+        partition.leader in seen.live
+        and partition.replicas[:1] == (partition.leader,)
+        and len(partition.isr) == len(partition.replicas)
+    ):
         return ()  # most partitions
     return tuple(name for name, holds in FAULTS.items() if holds(seen))
 
@@ -178,15 +182,15 @@ def parse_place(text: str) -> TopicPartition:
 
 def parse_places(texts: Collection[str]) -> dict[str, tuple[int, ...] | None]:
     """['orders', 'payments:0,2'] as the partitions of each topic, None for all of them. Raises UsageError."""
-    found: dict[str, tuple[int, ...] | None] = {}
+    partitions: dict[str, tuple[int, ...] | None] = {}
     for text in texts:
         topic, colon, numbers = text.partition(":")
-        before = found.get(topic, ())
+        before = partitions.get(topic, ())
         if not colon or before is None:
-            found[topic] = None
+            partitions[topic] = None
         else:
-            found[topic] = tuple(dict.fromkeys([*before, *_numbers(numbers, text)]))
-    return found
+            partitions[topic] = tuple(dict.fromkeys([*before, *_numbers(numbers, text)]))
+    return partitions
 
 
 def _numbers(text: str, whole: str) -> list[int]:

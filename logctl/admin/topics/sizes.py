@@ -72,22 +72,22 @@ _ASK_FOR_ALL_FROM: Final = 1000
 
 def topic_sizes(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> Sizes:
     """The sizes of the topics selected. Raises as `list_topics` and `describe_log_dirs` do."""
-    found = list_topics(cluster, selection, deadline)
-    wanted = {topic.name: [partition.number for partition in topic.partitions] for topic in found.topics}
+    selected = list_topics(cluster, selection, deadline)
+    wanted = {topic.name: [partition.number for partition in topic.partitions] for topic in selected.topics}
     if not wanted:
-        return Sizes([], dict(found.failures), found.cluster_id)
+        return Sizes([], dict(selected.failures), selected.cluster_id)
     few = sum(map(len, wanted.values())) < _ASK_FOR_ALL_FROM
     asked = {METADATA_TOPIC: [0], **wanted} if few else None
     directories = describe_log_dirs(cluster, deadline, list(cluster.brokers), asked)
-    failures = {**found.failures, **directories.failures, **_absent(found.topics, directories)}
+    failures = {**selected.failures, **directories.failures, **_absent(selected.topics, directories)}
     by_broker = {broker: list(entries) for broker, entries in groupby(directories.found, attrgetter("broker"))}
-    sample = LogSample({topic.name: topic for topic in found.topics}, by_broker, time.monotonic())
-    sizes = sum_up(found.topics, directories)
+    sample = LogSample({topic.name: topic for topic in selected.topics}, by_broker, time.monotonic())
+    sizes = sum_up(selected.topics, directories)
     if any(replica.topic == METADATA_TOPIC for _, replica in directories.replicas()):
         status = tier_status(cluster, wanted, deadline)
         sizes = [size._replace(tier=status.topics.get(size.name)) for size in sizes]
         failures = {**status.failures, **failures}
-    return Sizes(sizes, failures, found.cluster_id, sample)
+    return Sizes(sizes, failures, selected.cluster_id, sample)
 
 
 def _absent(topics: list[Topic], directories: Directories) -> dict[str, LogctlError]:

@@ -138,7 +138,7 @@ class TierStatus(NamedTuple):
 
 def tier_status(cluster: Cluster, topics: Collection[str] | None, deadline: Deadline) -> TierStatus:
     """Of the tiered ones among these topics, or among all with None. Topics that do not exist are left out."""
-    found, failures = topics_of(cluster, cluster.refresh(deadline, topics))
+    existing, failures = topics_of(cluster, cluster.refresh(deadline, topics))
     responses = described_tiers(cluster, topics, deadline.at_most(deadline.left_s / 2), failures)
     replicas: dict[TopicPartition, dict[int, Any]] = {}
     for node, response in responses.items():
@@ -146,16 +146,18 @@ def tier_status(cluster: Cluster, topics: Collection[str] | None, deadline: Dead
             for entry in topic.partitions:
                 replicas.setdefault((topic.name, entry.partition_index), {})[node] = entry
     reported = {name for name, _ in replicas}
-    possible = [name for name, topic in sorted(found.items()) if name in reported or _led_by_others(topic, responses)]
+    possible = [
+        name for name, topic in sorted(existing.items()) if name in reported or _led_by_others(topic, responses)
+    ]
     tiered = tiered_topics(cluster, possible, deadline, failures)
     tiered |= {name: topic_tier(name, {}) for name in possible if name in reported and name in failures}
     tiered = dict(sorted(tiered.items()))
-    leaders = {(name, one.number): one.leader for name in tiered for one in found[name].partitions}
+    leaders = {(name, partition.number): partition.leader for name in tiered for partition in existing[name].partitions}
     others = [place for place, node in leaders.items() if node not in responses and f"broker {node}" not in failures]
     by_protocol = _by_protocol(cluster, [place for place in others if leaders[place] is not None], deadline, failures)
     for name, tier in tiered.items():
-        places = sorted((name, one.number) for one in found[name].partitions)
-        held = {(name, one.number): one.replicas for one in found[name].partitions}
+        places = sorted((name, partition.number) for partition in existing[name].partitions)
+        held = {(name, partition.number): partition.replicas for partition in existing[name].partitions}
         each = (
             by_protocol.get(at) or _reported(at, leaders[at], held[at], replicas.get(at, {}), failures) for at in places
         )
@@ -244,7 +246,9 @@ def _name_store_in_hints(response: Any) -> None:
     if url.names_server:
         command = shell_words.join(["logctl", "tier", "verify", "--tier", url.text])
         advice = f"`{command}`, if you trust the server in that URL with your storage credentials"
-        for failure in (one for topic in response.topics for entry in topic.partitions for one in entry.failures):
+        for failure in (
+            failure for topic in response.topics for entry in topic.partitions for failure in entry.failures
+        ):
             failure.hint = failure.hint.replace(VERIFY_COMMAND, advice)
 
 
@@ -308,14 +312,14 @@ def _by_protocol(
         offsets[timestamp] = _offsets(cluster, led, timestamp, deadline.at_most(deadline.left_s / 2), failures)
         led = {node: some for node, some in led.items() if f"broker {node}" not in failures}
     sizes = leader_sizes(cluster, [place for some in led.values() for place in some], deadline)
-    found = {}
+    tiers = {}
     for node, some in led.items():
         for place in some:
             start, local_start, last_tiered, pending, end = (each.get(place) for each in offsets.values())
             tiered_end = pending if last_tiered is None else last_tiered + 1
-            one = PartitionTier(place, node, start, local_start, tiered_end, end, sizes.get(place))
-            found[place] = one._replace(remote_only_bytes=0) if one.remote_only_records == 0 else one
-    return found
+            tier = PartitionTier(place, node, start, local_start, tiered_end, end, sizes.get(place))
+            tiers[place] = tier._replace(remote_only_bytes=0) if tier.remote_only_records == 0 else tier
+    return tiers
 
 
 def _offsets(
@@ -335,12 +339,12 @@ def _offsets(
     }
     gathered = cluster.scatter(requests, deadline)
     failures.update({f"broker {node}": error for node, error in gathered.missing.items()})
-    found = {}
+    offsets = {}
     for topic in (topic for response in gathered.answers.values() for topic in response.topics):
         for entry in topic.partitions:
             name = f"{topic.name}:{entry.partition_index}"
             if entry.error_code not in (errors.NONE, errors.UNSUPPORTED_VERSION):
                 failures[name] = refusal(f"cannot list the offsets of partition {name}", entry.error_code)
             elif entry.error_code == errors.NONE and entry.offset >= 0:
-                found[topic.name, entry.partition_index] = entry.offset
-    return found
+                offsets[topic.name, entry.partition_index] = entry.offset
+    return offsets

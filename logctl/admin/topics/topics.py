@@ -150,18 +150,20 @@ def describe_topics(
 ) -> FoundTopics:
     """As `list_topics`, with reassignments, eligible leader replicas where the cluster reports them, and with
     `settings` those made on each topic."""
-    found = FoundTopics([], {})
+    described = FoundTopics([], {})
     for page in pages(cluster, selection, deadline, settings=settings):
-        found.topics.extend(page.topics)
-        found.failures.update(page.failures)
-        found = page._replace(topics=found.topics, failures=found.failures, min_isr={**found.min_isr, **page.min_isr})
-    return found
+        described.topics.extend(page.topics)
+        described.failures.update(page.failures)
+        described = page._replace(
+            topics=described.topics, failures=described.failures, min_isr={**described.min_isr, **page.min_isr}
+        )
+    return described
 
 
 def list_partitions(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> FoundTopics:
     """As `describe_topics`, with what each topic needs in sync instead of its settings."""
-    found = describe_topics(cluster, selection, deadline, settings=False)
-    return found._replace(min_isr=min_isr_of(cluster, [topic.name for topic in found.topics], deadline))
+    described = describe_topics(cluster, selection, deadline, settings=False)
+    return described._replace(min_isr=min_isr_of(cluster, [topic.name for topic in described.topics], deadline))
 
 
 def pages(
@@ -177,12 +179,12 @@ def pages(
         parts = _in_parts(cluster, listed, deadline)
     else:
         listed = FoundTopics([], {}, cluster.cluster_id)
-        parts = ([one for one in page if selection.holds(one)] for page in _described(cluster, [], deadline))
+        parts = ([topic for topic in page if selection.holds(topic)] for page in _described(cluster, [], deadline))
     failures = dict(listed.failures)
     moving: Moves | None = {} if cluster.offers("ListPartitionReassignments") else None
     has_asked = False
     for topics in parts:
-        if not has_asked and may_be_moving(one for topic in topics for one in topic.partitions):
+        if not has_asked and may_be_moving(partition for topic in topics for partition in topic.partitions):
             moving, has_asked = _moves(cluster, failures, deadline), True
         min_isr: dict[str, int] = {}
         if settings:
@@ -259,11 +261,13 @@ def min_isr_of(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> di
     out."""
     from logctl.client.admin.configs import topic_configs
 
-    found: dict[str, int] = {}
+    min_isr: dict[str, int] = {}
     for start in range(0, len(names), _TOPICS_PER_PAGE):
         settings, _ = topic_configs(cluster, names[start : start + _TOPICS_PER_PAGE], deadline, [_MIN_ISR])
-        found.update({name: needed for name, configs in settings.items() if (needed := _min_isr(configs)) is not None})
-    return found
+        min_isr.update(
+            {name: needed for name, configs in settings.items() if (needed := _min_isr(configs)) is not None}
+        )
+    return min_isr
 
 
 def _min_isr(configs: Iterable[Any]) -> int | None:

@@ -330,8 +330,10 @@ def with_flags(
     own = list(inspect.signature(command).parameters.values())[1:]
     # Typer asks for evaluated annotations; those of the session and of the answer exist for type checkers alone.
     annotations = {
-        one.name: eval(one.annotation, command.__globals__) if isinstance(one.annotation, str) else one.annotation
-        for one in own
+        parameter.name: eval(parameter.annotation, command.__globals__)
+        if isinstance(parameter.annotation, str)
+        else parameter.annotation
+        for parameter in own
     }
     added = [inspect.Parameter(name, _KEYWORD, default=default) for name, (_, default) in flags.items()]
     annotations.update({name: annotation for name, (annotation, _) in flags.items()})
@@ -343,9 +345,9 @@ def with_flags(
         return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__
-    parameters = [one.replace(kind=_KEYWORD) for one in own] + added
+    parameters = [parameter.replace(kind=_KEYWORD) for parameter in own] + added
     shown.__signature__ = inspect.Signature(  # type: ignore[attr-defined]
-        [one.replace(annotation=annotations[one.name]) for one in parameters]
+        [parameter.replace(annotation=annotations[parameter.name]) for parameter in parameters]
     )
     shown.__annotations__ = annotations
     return shown

@@ -20,31 +20,31 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool
     """Return the answer to go ahead with. A question follows the preview; without a question only the warnings are
     printed, unless `verbose`. Raises Declined when the plan may not run."""
     answer = Answer(yes, name, can_ask())
-    found = run.ruling(answer)
-    is_asked = found.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
+    decision = run.ruling(answer)
+    is_asked = decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
     if is_asked or verbose:
         run.assess()
         _show(run.plan, verbose)
     else:
         run.assess(warnings_only=True)
         warn_of(run.plan)
-    refuse(found)
+    refuse(decision)
     if not is_asked:
         return answer
-    if found.verdict is GuardVerdict.ASK_NAME:
-        _ask_name(found.name, run.session.label)
-        return answer._replace(name=found.name)
+    if decision.verdict is GuardVerdict.ASK_NAME:
+        _ask_name(decision.name, run.session.label)
+        return answer._replace(name=decision.name)
     _ask(run.session.label)
     return answer._replace(yes=True)
 
 
 def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -> None:
     """Ask for a plan that was shown already. Raises Declined when it may not run."""
-    found = ruling(session, plan, Answer(yes, name, can_ask()))
-    refuse(found)
-    if found.verdict is GuardVerdict.ASK_NAME:
-        _ask_name(found.name, session.label)
-    elif found.verdict is GuardVerdict.ASK:
+    decision = ruling(session, plan, Answer(yes, name, can_ask()))
+    refuse(decision)
+    if decision.verdict is GuardVerdict.ASK_NAME:
+        _ask_name(decision.name, session.label)
+    elif decision.verdict is GuardVerdict.ASK:
         _ask(session.label)
 
 
@@ -70,9 +70,9 @@ def confirm_command(context: Context, what: str, *, yes: bool) -> None:
     """A command on a machine has no plan, but the guard of its context holds: `what` is 'run df on kafka-1'. Raises
     Declined."""
     plan = Plan(what, steps=(Step("", what, {}),), cluster_id=context.cluster_id)
-    found = rule(plan, facts(context.guard, context.name, context.cluster_id, Answer(yes, None, can_ask())))
-    refuse(found)
-    if found.verdict is not GuardVerdict.GO:
+    decision = rule(plan, facts(context.guard, context.name, context.cluster_id, Answer(yes, None, can_ask())))
+    refuse(decision)
+    if decision.verdict is not GuardVerdict.GO:
         note(f"about to {what}")
         _ask(context.name)
 

@@ -55,7 +55,7 @@ def show_plan(plan: PlaybookPlan, verb: str = "run", *, verbose: bool = False) -
         output.note(f"{whole.title}    {whole.risk.name.lower()}")
         output.note("")
     show_consequences(plan, verbose=verbose)
-    steps = [one for one in plan.steps if one.state != TOLD] if whole.steps or plan.refusals else []
+    steps = [step for step in plan.steps if step.state != TOLD] if whole.steps or plan.refusals else []
     for step in steps if verbose else steps[:_SHOWN]:
         what = "; ".join(step.sentences)
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"

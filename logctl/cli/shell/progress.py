@@ -103,8 +103,8 @@ class Account:
             output.note("the command was interrupted; nothing was changed")
             return
         done = {event.change.resource for event in self.seen}
-        sent = [one for one in self.accepted if one not in done]
-        rest = [one.resource for one in self.plan.changes if one.resource not in {*done, *sent}]
+        sent = [resource for resource in self.accepted if resource not in done]
+        rest = [change.resource for change in self.plan.changes if change.resource not in {*done, *sent}]
         output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
         if self._under_way is not None:
             how_far = progress_text(self._under_way)
@@ -156,14 +156,14 @@ class Account:
             **({"consequences": consequences} if consequences else {}),
             "complete": not self.failed,
             "errors": [
-                {"name": str(one), "error": error.kafka_name, "message": error.message, "hint": error.hint}
-                for one, error in self.failed.items()
+                {"name": str(resource), "error": error.kafka_name, "message": error.message, "hint": error.hint}
+                for resource, error in self.failed.items()
             ],
         }
 
 
 def _list(what: str, resources: list[Resource]) -> None:
-    shown = [str(one) for one in resources[:10]]
+    shown = [str(resource) for resource in resources[:10]]
     if len(resources) > len(shown):
         shown.append(f"and {len(resources) - len(shown)} more")
     if shown:

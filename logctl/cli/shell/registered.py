@@ -99,9 +99,9 @@ class _LazyCommand(CommandInfo):
 
 def _subgroup(app: typer.Typer, name: str) -> typer.Typer:
     """The group of commands that a verb of two words lies in; the noun's module adds it, with its help."""
-    [found] = [one.typer_instance for one in app.registered_groups if one.name == name]
-    assert found is not None
-    return found
+    [subgroup] = [group.typer_instance for group in app.registered_groups if group.name == name]
+    assert subgroup is not None
+    return subgroup
 
 
 def _read_command(read: RegisteredRead) -> Command:
@@ -132,7 +132,7 @@ def _change_command(change: RegisteredChange, shell_flags: ShellFlags | None) ->
     if shell_flags is not None:
         # Only the flags' own annotations are evaluated: the others exist for type checkers.
         flags = [*inspect.signature(shell_flags).parameters.values()][1:]
-        parameters = [one.replace(annotation=eval(one.annotation, shell_flags.__globals__)) for one in flags]
+        parameters = [flag.replace(annotation=eval(flag.annotation, shell_flags.__globals__)) for flag in flags]
     _describe(build, change, [change.command_line(change.example)], parameters)
     return changing(build)
 
@@ -173,8 +173,10 @@ def with_arguments_of(noun: str, verb: str, names: Sequence[str]) -> Callable[[C
         parameters = [parameter for field in fields for parameter in _parameters(field)]
         # Only the flags' own annotations are evaluated: the others exist for type checkers.
         parameters += [
-            one.replace(kind=inspect.Parameter.KEYWORD_ONLY, annotation=eval(one.annotation, command.__globals__))
-            for one in own
+            parameter.replace(
+                kind=inspect.Parameter.KEYWORD_ONLY, annotation=eval(parameter.annotation, command.__globals__)
+            )
+            for parameter in own
         ]
         build.__signature__ = inspect.Signature([session, *parameters])  # type: ignore[attr-defined]
         build.__name__, build.__doc__, build.__module__ = command.__name__, command.__doc__, command.__module__
@@ -233,7 +235,7 @@ def _value(field: ChangeArgument, given: dict[str, Any]) -> Any:
         return also
     if field.type in _REPEATED and (field.about.also_adds or not field.positional):
         return [*value, *also]
-    first, second = (one[0] if isinstance(one, list) else one for one in (value, also))
+    first, second = (argument[0] if isinstance(argument, list) else argument for argument in (value, also))
     shown = (field.about.value or field.name.upper()) if field.positional else field.option
     raise UsageError(f"two different values were given for {shown}: {first} and {second}")
 
