@@ -25,7 +25,7 @@ class AuthorizerSettings(NamedTuple):
 
 
 def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
-    """The authorizer's settings on one of the brokers, as far as it shows them."""
+    """Return the authorizer's settings on one of the brokers, as far as it shows them."""
     settings = _broker_settings(cluster, deadline, [SUPER_USERS, ALLOW_WITHOUT_ACL])
     if settings is None:
         return AuthorizerSettings(None, None)
@@ -37,7 +37,7 @@ def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
 
 
 def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None:
-    """The SASL mechanisms that are enabled for any listener; None when the broker does not show them."""
+    """Return the SASL mechanisms that are enabled for any listener; None when the broker does not show them."""
     settings = _broker_settings(cluster, deadline, None) or {}
     lists = [value for name, value in settings.items() if name.endswith("sasl.enabled.mechanisms")]
     if not lists or None in lists:

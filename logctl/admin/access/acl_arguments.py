@@ -22,8 +22,8 @@ Names = Sequence[str]
 
 
 def principals_of(principal: Names, deny_principal: Names, host: Names, deny_host: Names) -> PrincipalsAndHosts:
-    """The principals and hosts that rules are for, spelt as brokers compare them. Raises UsageError for none, for
-    patterns, for host names and for a host without a principal of its permission."""
+    """Return the principals and hosts that rules are for, spelt as brokers compare them. Raises UsageError for none,
+    for patterns, for host names and for a host without a principal of its permission."""
     principals = [tuple(name.strip() for name in names) for names in (principal, deny_principal)]
     hosts = [tuple(java_spelling(name.strip()) for name in names) for names in (host, deny_host)]
     parties = PrincipalsAndHosts(*principals, *hosts)
@@ -53,7 +53,7 @@ def resources_of(
     delegation_token: Names = (),
     user_principal: Names = (),
 ) -> list[tuple[str, str]]:
-    """Pairs of type and name."""
+    """Return the named resources as pairs of type and name."""
     named = {
         "topic": topic,
         "group": group,
@@ -73,7 +73,7 @@ def filter_of(
     pattern: str = "any",
     permission: str | None = None,
 ) -> Filter:
-    """Which rules are meant. Raises UsageError."""
+    """Build the ACL filter that the arguments describe. Raises UsageError."""
     for principal in principals:
         check_principal(principal)
     return Filter(
@@ -87,7 +87,7 @@ def filter_of(
 
 
 def operations_of(operations: Names) -> list[str]:
-    """In our spelling. Raises UsageError."""
+    """Return the ACL operations in logctl's spelling. Raises UsageError."""
     return [word_from("operation", operation) for operation in operations]
 
 

@@ -75,7 +75,7 @@ class Explanation(NamedTuple):
 def cases_of(
     principals: Sequence[str], hosts: Sequence[str], operations: Sequence[str], resources: Iterable[tuple[str, str]]
 ) -> list[AccessCase]:
-    """A question for each operation on each resource. Raises UsageError."""
+    """Return a question for each operation on each resource. Raises UsageError."""
     principals, hosts = [name.strip() for name in principals], [java_spelling(name.strip()) for name in hosts]
     check_literal(principals, hosts)
     named = [(kind, name.strip()) for kind, name in resources]
@@ -101,7 +101,7 @@ def cases_of(
 
 
 def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
-    """Pure: what the brokers decide, and why."""
+    """Return the brokers' decision for the case, with its reason. Nothing is sent."""
     rules = [rule for rule in rules if _concerns(rule, case)]
     answer = _explain_ranges(rules, case, settings)
     if (case.operation, case.resource_type) != ("delete", "topic"):
@@ -115,7 +115,7 @@ def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSetting
 
 
 def _explain_ranges(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
-    """The answer with ranges matched as the brokers match them."""
+    """Return the answer with ranges matched as the brokers match them."""
     parsed = _explain_hosts(rules, case, settings)
     if settings.parses_hosts:
         return parsed
@@ -135,7 +135,7 @@ def _explain_ranges(rules: Sequence[Rule], case: AccessCase, settings: Authorize
 
 
 def _explain_hosts(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
-    """The answer for all hosts that the case covers."""
+    """Return the answer for all hosts that the case covers."""
     general = _explain_request(rules, case, settings)
     hosts = {rule.host for rule in rules if rule.principal in (case.principal, ANYONE)} - {ANYWHERE, _NO_CLIENT}
     narrower = [case._replace(host=host) for host in sorted(hosts) if not case.host or includes(case.host, host)]
@@ -155,7 +155,8 @@ def _concerns(rule: Rule, case: AccessCase) -> bool:
 
 
 def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
-    """The answer for one host. A right on the cluster is enough for some requests, whatever the resource's ACLs say."""
+    """Return the answer for one host. A right on the cluster is enough for some requests, whatever the resource's ACLs
+    say."""
     own = _explain_right(rules, case, settings)
     for alternative in _alternatives(case):
         wider = _explain_right(rules, alternative, settings)
@@ -210,7 +211,8 @@ def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: Authorizer
 def _changes(
     by_entry: dict[AccessControlEntry, Rule], question: AclQuestion, case: AccessCase, allowed: bool | None
 ) -> Iterator[str]:
-    """The fewest ACLs to revoke and grant; a denying one is granted where several, or ACLs for others too, allow it."""
+    """Yield the fewest ACL commands that reverse the decision. Access that several ACLs or a wider ACL allow is
+    reversed by a deny ACL."""
     applying = list(AclIndex(by_entry).applying(question))
     own = Rule(case.principal, case.host or ANYWHERE, *case[3:5], "literal", case.operation, "allow")
     if allowed and case.operation not in OPERATIONS[case.resource_type]:
@@ -234,7 +236,7 @@ def _changes(
 
 
 def _command(verb: str, rule: Rule) -> str:
-    """The shell's line that grants or revokes this ACL."""
+    """Return the shell's line that grants or revokes this ACL."""
     from logctl.admin.changes.registry import find
 
     deny = "deny_" if rule.permission == "deny" else ""

@@ -63,7 +63,7 @@ def _answer(item: Mapping[str, Any]) -> str:
 
 
 def explained_lines(item: ExplainedAccess) -> list[str]:
-    """The same as a text, with the ACLs in words."""
+    """Format an explanation as lines of text, with the ACLs in words."""
     return [*_answer(item).splitlines(), *(f"  {acl['role']}: {neutral(acl['name'])}" for acl in item["acls"]), ""]
 
 

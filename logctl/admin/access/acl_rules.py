@@ -45,18 +45,19 @@ OPERATIONS: Final = {
 
 
 def code_of(what: str, word: str) -> int:
-    """The wire's number: ('operation', 'read') -> 3."""
+    """Return the wire's number: ('operation', 'read') -> 3."""
     known = _CODES[what].get(word)
     return int(word.removeprefix("code-")) if known is None else known
 
 
 def word_of(what: str, code: int) -> str:
-    """The word of the wire's number; 'code-99' for one that is newer than this table."""
+    """Return the word of the wire's number; 'code-99' for one that is newer than this table."""
     return _WORDS[what].get(code, f"code-{code}")
 
 
 def word_from(what: str, text: str) -> str:
-    """'DESCRIBE_CONFIGS', 'DescribeConfigs' and 'describe-configs' alike. Raises UsageError for no such word."""
+    """Normalise a word: 'DESCRIBE_CONFIGS' and 'DescribeConfigs' both give 'describe-configs'. Raises UsageError for no
+    such word."""
     plain = "".join(character for character in text.lower() if character not in "-_ ")
     if what == "resource type" and plain in _SAME:
         return _SAME[plain]
@@ -80,7 +81,7 @@ class Rule(NamedTuple):
     permission: str
 
     def __str__(self) -> str:
-        """One text for each rule: 'allow User:alice read on topic orders'."""
+        """Format the rule as a unique text: 'allow User:alice read on topic orders'."""
         prefix = "prefix " if self.pattern_type == "prefixed" else ""
         what = f"{self.operation} on {self.resource_type} {prefix}{_word(self.resource_name)}"
         came = "" if self.host == ANYWHERE else f" from {_word(self.host)}"
@@ -88,7 +89,7 @@ class Rule(NamedTuple):
 
     @property
     def resource(self) -> str:
-        """'topic orders' or 'topics beginning with orders-', for sentences."""
+        """Name the resource for a sentence: 'topic orders' or 'every topic beginning with orders-'."""
         if self.pattern_type == "prefixed":
             return f"every {self.resource_type} beginning with {self.resource_name}"
         if self.resource_type == "cluster":
@@ -98,7 +99,7 @@ class Rule(NamedTuple):
         return f"{self.resource_type} {self.resource_name}"
 
     def check(self) -> None:
-        """Raises UsageError for a rule that would never have an effect, or that Kafka refuses."""
+        """Raise UsageError for a rule that would never have an effect, or that Kafka refuses."""
         check_principal(self.principal)
         if self.resource_type not in OPERATIONS:
             raise UsageError(
@@ -122,7 +123,7 @@ class Rule(NamedTuple):
 
 
 def check_principal(principal: str) -> None:
-    """Raises UsageError for a principal without its type."""
+    """Raise UsageError for a principal without its type."""
     kind, colon, name = principal.partition(":")
     if not colon or not kind or not name:
         if colon and kind:
@@ -133,10 +134,11 @@ def check_principal(principal: str) -> None:
 
 
 def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
-    """The pattern type of rules on these resources (type and name): `given`, or literal.
+    """Return the pattern type of rules on these resources (type and name): `given`, or literal.
 
     Kafka has no wildcards but '*' alone: 'ord*' is the name of a resource, and matches no other. Raises UsageError for
-    it, unless literal was given for a resource that can have such a name."""
+    it, unless literal was given for a resource that can have such a name.
+    """
     pattern = "literal" if given is None else word_from("pattern type", given)
     if pattern not in _OF_RULES:
         raise UsageError(f"an ACL's pattern type must be 'literal' or 'prefixed', not {pattern!r}")
@@ -153,7 +155,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
 
 
 def check_literal(principals: Iterable[str], hosts: Iterable[str]) -> None:
-    """Raises UsageError for principals that are written as patterns, and for hosts that no client can match."""
+    """Raise UsageError for principals that are written as patterns, and for hosts that no client can match."""
     for principal in principals:
         check_principal(principal)
         if principal.endswith("*") and principal.partition(":")[2] != ANYWHERE:
@@ -170,12 +172,12 @@ def check_literal(principals: Iterable[str], hosts: Iterable[str]) -> None:
 
 
 def _word(text: str) -> str:
-    """The text, in quotes where it could be taken for more than one word."""
+    """Return the text, in quotes where it could be taken for more than one word."""
     return text if text and text.isascii() and text.isprintable() and not set(text) & set(' "') else json.dumps(text)
 
 
 def rule_from(fields: Mapping[str, Any]) -> Rule:
-    """The rule that `Rule._asdict()` made a document of."""
+    """Return the rule that `Rule._asdict()` made a document of."""
     return Rule(*(str(fields[name]) for name in Rule._fields))
 
 
@@ -192,7 +194,7 @@ class Filter(NamedTuple):
 
     @property
     def is_open(self) -> bool:
-        """Whether it names neither a principal nor a resource."""
+        """Return whether the filter names neither a principal nor a resource."""
         return not self.principals and not self.resources
 
     def matches(self, rule: Rule) -> bool:
@@ -232,7 +234,7 @@ class PrincipalsAndHosts(NamedTuple):
     denied_hosts: tuple[str, ...] = ()
 
     def each(self) -> Iterable[tuple[str, str, str]]:
-        """(permission, principal, host)."""
+        """Yield each combination of (permission, principal, host)."""
         for permission, principals, hosts in (
             ("allow", self.allowed, self.allowed_hosts),
             ("deny", self.denied, self.denied_hosts),
@@ -248,8 +250,8 @@ def rules_for(
     operations: Iterable[str],
     pattern_type: str = "literal",
 ) -> list[Rule]:
-    """Every principal, every resource (type and name), every operation. The cluster is always meant literally.
-    White space around a name is dropped."""
+    """Return a rule for each combination of principal, host, resource (type and name) and operation. The cluster is
+    always meant literally. White space around a name is dropped."""
     wanted = list(operations)
     return [
         Rule(
@@ -268,7 +270,8 @@ def producer_rules(
     idempotent: bool,
     pattern_type: str = "literal",
 ) -> list[Rule]:
-    """What a producer needs; `idempotent` for brokers before 3.0 and clusters that ask for it."""
+    """Return the ACLs that a producer needs. `idempotent` adds idempotent-write, for brokers before 3.0 and clusters
+    that require it."""
     rules = rules_for(who, [("topic", name) for name in topics], ("write", "describe", "create"), pattern_type)
     ids = [("transactional-id", name) for name in transactional_ids]
     rules += rules_for(who, ids, ("write", "describe"), pattern_type)
@@ -278,7 +281,7 @@ def producer_rules(
 def consumer_rules(
     who: PrincipalsAndHosts, topics: Iterable[str], groups: Iterable[str], pattern_type: str = "literal"
 ) -> list[Rule]:
-    """What a member of a consumer group needs."""
+    """Return the ACLs that a member of a consumer group needs."""
     rules = rules_for(who, [("topic", name) for name in topics], ("read", "describe"), pattern_type)
     return rules + rules_for(who, [("group", name) for name in groups], ("read",), pattern_type)
 

@@ -42,7 +42,7 @@ class RulesArguments(TypedDict):
 
 
 def list_rules(cluster: Cluster, wanted: Filter, deadline: Deadline) -> list[Rule]:
-    """The rules that match, in a fixed order. Raises OperationFailed where the cluster keeps none."""
+    """Return the rules that match, in a fixed order. Raises OperationFailed where the cluster keeps none."""
     return [rule for rule in _all_rules(cluster, deadline) if wanted.matches(rule)]
 
 
@@ -60,7 +60,7 @@ def _with_hint(error: LogctlError) -> LogctlError:
 
 
 def observe_acls(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The rules of these texts; '*' for all of them."""
+    """Read the states of the ACLs with these names; '*' stands for all ACLs."""
     rules = _all_rules(session.cluster, session.deadline)
     states: dict[str, State] = {str(rule): _state(rule) for rule in rules}
     states[EVERY.name] = {"rules": [rule._asdict() for rule in rules]}
@@ -70,7 +70,7 @@ def observe_acls(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def rules_seen(snapshot: Snapshot) -> list[Rule]:
-    """All rules of a snapshot that looked at EVERY."""
+    """Return all rules of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     return [] if state is None else [rule_from(fields) for fields in state["rules"]]
 
@@ -84,7 +84,7 @@ class Grant(NamedTuple):
     rules: tuple[Rule, ...]
 
     def check(self) -> None:
-        """Raises UsageError for a rule that means nothing."""
+        """Raise UsageError for a rule that means nothing."""
         if not self.rules:
             raise UsageError("no ACL was specified", "give --principal, --operation and a resource such as --topic")
         for rule in self.rules:
@@ -109,7 +109,7 @@ class Grant(NamedTuple):
 
 
 def range_resources(rules: Iterable[Rule]) -> tuple[Resource, ...]:
-    """RANGES if the host of any rule is a range; otherwise the brokers need not be asked."""
+    """Return RANGES if the host of any rule is a range; otherwise the brokers need not be asked."""
     return (RANGES,) if any(is_range(rule.host) for rule in rules) else ()
 
 
@@ -129,7 +129,7 @@ class Revoke(NamedTuple):
     wanted: Filter
 
     def check(self) -> None:
-        """Raises UsageError for a filter that could mean every rule of the cluster."""
+        """Raise UsageError for a filter that could mean every rule of the cluster."""
         if self.wanted.is_open:
             raise UsageError(
                 "the ACL filter would remove the ACLs of all principals on all resources",
@@ -159,7 +159,7 @@ class Revoke(NamedTuple):
 
 
 def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:
-    """The message when no rule matches, with similar names."""
+    """Return the message when no rule matches, with similar names."""
     sentence = "no ACL matches"
     suggestion = or_near(sentence, wanted.principals, {rule.principal for rule in rules})
     if suggestion != sentence:
@@ -174,7 +174,7 @@ class RevokeRules(NamedTuple):
     rules: tuple[Rule, ...]
 
     def check(self) -> None:
-        """Any ACL that a cluster has stored can be removed, also one that means nothing."""
+        """Accept all rules: any stored ACL can be removed, even an ACL without effect."""
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(resources=(EVERY,))
@@ -188,7 +188,7 @@ class RevokeRules(NamedTuple):
 
 
 def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
-    """The plan that removes exactly these rules, which were seen."""
+    """Return the plan that removes exactly these rules, which were seen."""
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo(
@@ -199,7 +199,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
 
 
 def granting(rules: Sequence[Rule]) -> Step:
-    """The step that adds these rules. A deny rule removes access, an allow rule does not."""
+    """Return the step that adds these rules. A deny rule removes access, an allow rule does not."""
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo("acl.revoke", f"remove {_count(rules)} again", arguments, Risk.DISRUPTIVE)
     return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules), _resources(rules), undo)
@@ -216,7 +216,7 @@ def _doubts(rules: Iterable[Rule]) -> list[str]:
 
 
 def _rules_text(rules: Sequence[Rule]) -> str:
-    """'the ACL: ...' or '5 ACLs'; the preview lists each below."""
+    """Name the ACLs as 'the ACL: ...' or '5 ACLs'; the preview lists each below."""
     return f"the ACL: {rules[0]}" if len(rules) == 1 else _count(rules)
 
 
@@ -225,7 +225,7 @@ def _count(rules: Sequence[Rule]) -> str:
 
 
 def _state(rule: Rule) -> dict[str, Any]:
-    """The state of a rule that exists; a preview shows it below the name."""
+    """Return the state of a rule that exists; a preview shows it below the name."""
     return {"permission": rule.permission}
 
 
@@ -245,7 +245,8 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 
 
 def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
-    """Add rules by CreateAcls; Kafka cannot rehearse it. Ranges are checked again, for a plan that was saved."""
+    """Add rules by CreateAcls; Kafka has no dry run for this request. Ranges are checked again, for a plan that was
+    saved."""
     rules = [rule_from(fields) for fields in arguments["rules"]]
     if (
         range_resources(rules)
@@ -258,7 +259,7 @@ def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
 
 
 def revoke(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
-    """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka cannot rehearse it."""
+    """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka has no dry run for this request."""
     rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])
     subjects = {entry_of(rule): f"cannot remove {rule}" for rule in rules}
     return {} if dry else _outcomes(rules, delete_acls(session.cluster, subjects, session.deadline))

@@ -50,7 +50,7 @@ class WantedCertificate(NamedTuple):
 
 
 def wanted_nodes(texts: Sequence[str]) -> list[WantedCertificate]:
-    """Of texts like `kafka1.example,10.0.0.1`. Raises UsageError."""
+    """Parse values of --node, such as `kafka1.example,10.0.0.1`. Raises UsageError."""
     host_lists = [tuple(part.strip() for part in text.split(",") if part.strip()) for text in texts]
     if not all(host_lists):
         raise UsageError("--node is empty", "give the node's host names or addresses: --node kafka1.example,10.0.0.1")
@@ -58,8 +58,8 @@ def wanted_nodes(texts: Sequence[str]) -> list[WantedCertificate]:
 
 
 def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replace: bool) -> list[Path]:
-    """The files made, that of the authority first if it is new. What is there is left alone unless `replace`; a
-    renewed certificate keeps its host names. Raises LogctlError."""
+    """Issue the certificates and return their paths, after the path of the CA if the CA is new. Existing files stay
+    unless `replace`; a renewed certificate keeps its host names. Raises LogctlError."""
     from logctl.security.authority import CERTIFICATE, CLIENTS, NODES, CertificateAuthority
 
     for request in wanted:
@@ -89,14 +89,14 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
 
 
 def expiry_warnings(folder: Path, days: int) -> tuple[str, ...]:
-    """A warning if the folder's CA expires before a new certificate for `days` would."""
+    """Return a warning if the folder's CA expires before a new certificate for `days` would."""
     from logctl.security.authority import CertificateAuthority
 
     return CertificateAuthority(folder).expiry_warnings(days)
 
 
 def issued_in(folder: Path) -> list[WantedCertificate]:
-    """The certificates that `make` has put into the folder; other files are left out."""
+    """Return the certificates that `make` has put into the folder; other files are left out."""
     from logctl.security.authority import CLIENTS, NODES, found_in
 
     issued = []
@@ -109,7 +109,8 @@ def issued_in(folder: Path) -> list[WantedCertificate]:
 
 
 def listed(paths: Sequence[Path]) -> list[ListedCertificate]:
-    """The certificates in these files, and in the .pem files of these folders; soonest end first. Raises UsageError."""
+    """Return the certificates in these files, and in the .pem files of these folders; soonest end first. Raises
+    UsageError."""
     from logctl.security.authority import found_in
 
     files = [file for path in paths for file in (sorted(path.glob("*.pem")) if path.is_dir() else [path])]

@@ -34,7 +34,8 @@ class ExplainedQuota(NamedTuple):
 
 
 def names_of(user: str | None, client_id: str | None, ip: str | None) -> Names:
-    """Whom to explain. Without logins every user is ANONYMOUS. Raises UsageError."""
+    """Return the names of the client or address whose quotas are to be explained. Without logins every user is
+    ANONYMOUS. Raises UsageError."""
     if ip is not None and (user is not None or client_id is not None):
         raise UsageError(
             "--ip cannot be combined with --user or --client",
@@ -49,7 +50,7 @@ def names_of(user: str | None, client_id: str | None, ip: str | None) -> Names:
 
 
 def explain(quotas: Iterable[Quota], names: Names, observed: Mapping[str, ObservedRate]) -> list[ExplainedQuota]:
-    """Every kind of limit that there is for a client, or for an address."""
+    """Return the matching quotas and the observed rate for each kind of limit of a client or address."""
     stored = {normalized(tuple(sorted(quota.subject.parts))): quota for quota in quotas}
     by_entity = {entity: quota.limits for entity, quota in stored.items()}
     return [

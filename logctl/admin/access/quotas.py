@@ -68,12 +68,12 @@ class Subject(NamedTuple):
     parts: tuple[tuple[str, str | None], ...]
 
     def __str__(self) -> str:
-        """One text for each subject: 'user=alice client-id=<default>'."""
+        """Format the subject as a unique text: 'user=alice client-id=<default>'."""
         return " ".join(f"{kind}={DEFAULT if name is None else _word(name)}" for kind, name in self.parts)
 
     @property
     def phrase(self) -> str:
-        """For sentences: 'user alice with client-id app', 'the default user'."""
+        """Name the subject for sentences: 'user alice with client-id app', 'the default user'."""
         return " with ".join(f"the default {kind}" if name is None else f"{kind} {name}" for kind, name in self.parts)
 
     @property
@@ -81,14 +81,14 @@ class Subject(NamedTuple):
         return Resource("quota", str(self))
 
     def has(self, parts: Iterable[tuple[str, str | None]]) -> bool:
-        """Whether the subject has all these parts; an address counts in any spelling."""
+        """Return whether the subject has all these parts; an address counts in any spelling."""
         return set(normalized(tuple(parts))) <= set(normalized(self.parts))
 
     def entity(self) -> list[dict[str, str | None]]:
         return [{"type": kind, "name": name} for kind, name in self.parts]
 
     def check(self) -> None:
-        """Raises UsageError for what Kafka knows no quota of."""
+        """Raise UsageError for an entity that cannot have a quota in Kafka."""
         kinds = [kind for kind, _ in self.parts]
         if kinds not in (["user"], ["client-id"], ["user", "client-id"], ["ip"]):
             raise UsageError(
@@ -114,7 +114,7 @@ def _word(text: str) -> str:
 
 
 def subject_from(entity: Iterable[Mapping[str, Any]]) -> Subject:
-    """The subject that `Subject.entity()` made a document of."""
+    """Return the subject that `Subject.entity()` made a document of."""
     return Subject(in_order((str(part["type"]), part["name"]) for part in entity))
 
 
@@ -125,8 +125,8 @@ def in_order(parts: Iterable[tuple[str, str | None]]) -> tuple[tuple[str, str | 
 def parts_of(
     user: str | None, client: str | None, ip: str | None, user_defaults: bool, client_defaults: bool, ip_defaults: bool
 ) -> list[tuple[str, str | None]]:
-    """The (kind, name) pairs that the arguments name. Raises UsageError where a name and the default exclude each
-    other."""
+    """Return the (kind, name) pairs that the arguments name. Raises UsageError where a name and the default exclude
+    each other."""
     parts: list[tuple[str, str | None]] = []
     for kind, flag, name, default in (
         ("user", "user", user, user_defaults),
@@ -141,7 +141,7 @@ def parts_of(
 
 
 def subject_of(parts: Iterable[tuple[str, str | None]]) -> Subject:
-    """The subject of a change. Raises UsageError."""
+    """Return the subject of a change. Raises UsageError."""
     subject = Subject(in_order(parts))
     subject.check()
     return subject
@@ -158,7 +158,7 @@ _NUMBER: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(?:e([+-]?\d{1,2}))?\s*([a-z]
 
 
 def parse_limit(key: str, text: str) -> float:
-    """'10MiB' or '10485760' of a byte rate, '200%' of a share, '5/s' of a rate. Raises UsageError."""
+    """Parse a limit: '10MiB' or '10485760' for a byte rate, '200%' for a share, '5/s' for a rate. Raises UsageError."""
     check_key(key)
     match = _NUMBER.fullmatch(text.strip())
     wanted = {"bytes": "a rate in bytes per second (10485760 or 10MiB)", "percent": "a percentage (200 or 200%)"}
@@ -180,14 +180,14 @@ def _factor(unit: str, match: re.Match[str]) -> int | None:
 
 
 def check_key(key: str) -> None:
-    """Raises UsageError for a limit that there is not."""
+    """Raise UsageError for an unknown name of a limit."""
     if key not in LIMITS:
         near = near_names(key, LIMITS)
         raise UsageError(f"unknown quota limit {key!r}", f"did you mean the quota limit {' or '.join(near or LIMITS)}?")
 
 
 def limit_text(key: str, value: float) -> str:
-    """'10 MiB/s', '200%', '5 partitions/s'."""
+    """Format a limit with its unit: '10 MiB/s', '200%', '5 partitions/s'."""
     limit = LIMITS.get(key)
     if limit is None:
         return f"{value:g}"
@@ -204,7 +204,7 @@ def _size(value: float) -> str:
 
 
 def exact(value: float) -> int | float:
-    """The number without the '.0' that a whole one does not need."""
+    """Return a whole number as an int, so that it prints without '.0'."""
     return int(value) if value == int(value) else value
 
 
@@ -212,7 +212,7 @@ def exact(value: float) -> int | float:
 
 
 def list_quotas(cluster: Cluster, deadline: Deadline) -> list[Quota]:
-    """Every subject that has limits, in a fixed order. Raises OperationFailed, AccessDenied."""
+    """Return every subject that has limits, in a fixed order. Raises OperationFailed, AccessDenied."""
     need(cluster, "DescribeClientQuotas", deadline)
     described = describe_quotas(cluster, deadline)
     if isinstance(described, LogctlError):
@@ -222,7 +222,7 @@ def list_quotas(cluster: Cluster, deadline: Deadline) -> list[Quota]:
 
 
 def observe_quotas(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The limits of the subjects of these texts; '*' for all subjects."""
+    """Read the limits of the subjects with these names; '*' stands for all subjects."""
     quotas = list_quotas(session.cluster, session.deadline)
     limits = {str(quota.subject): quota.limits for quota in quotas}
     states: dict[str, State] = {name: {"limits": limits.get(name, {})} for name in names}
@@ -233,7 +233,7 @@ def observe_quotas(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def quotas_seen(snapshot: Snapshot) -> dict[Subject, dict[str, float]]:
-    """All quotas of a snapshot that looked at EVERY."""
+    """Return all quotas of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     every = [] if state is None else state["subjects"]
     return {subject_from(quota["entity"]): dict(quota["limits"]) for quota in every}
@@ -249,7 +249,7 @@ class ChangeQuota(NamedTuple):
     changes: Mapping[str, float | None]
 
     def check(self) -> None:
-        """Raises UsageError for what Kafka would refuse."""
+        """Raise UsageError for what Kafka would refuse."""
         self.subject.check()
         if not self.changes:
             raise UsageError("no quota limit was given", f"valid limits: {', '.join(LIMITS)}")
@@ -274,7 +274,7 @@ class ChangeQuota(NamedTuple):
         return plan._replace(notes=tuple(or_near(note, [str(self.subject)], others) for note in plan.notes))
 
     def against(self, limits: Mapping[str, float], cluster_id: str | None) -> Plan:
-        """The plan, given the limits there are now."""
+        """Return the plan, given the limits there are now."""
         title = f"change the quota of {self.subject.phrase}"
         needed = {key: value for key, value in self.changes.items() if limits.get(key) != value}
         notes = tuple(self._already(key) for key in self.changes if key not in needed)
@@ -310,7 +310,7 @@ class ChangeQuota(NamedTuple):
 
 
 def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
-    """The subject with its address spelt as the cluster has it, so that an address never gets two quotas."""
+    """Return the subject with its address spelt as the cluster has it, so that an address never gets two quotas."""
     if subject in stored or subject.parts[0][0] != "ip":
         return subject
     return next((other for other in stored if normalized(other.parts) == normalized(subject.parts)), subject)
@@ -373,7 +373,7 @@ def _figure(key: str, value: float) -> str:
 
 
 def change(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:
-    """The action of a ChangeQuota's step. `dry`: the broker validates only."""
+    """Alter the quota of a ChangeQuota step. `dry`: the broker validates only."""
     subject = subject_from(arguments["entity"])
     error = alter_quota(
         session.cluster, subject.parts, arguments["limits"], subject.phrase, session.deadline, validate_only=dry

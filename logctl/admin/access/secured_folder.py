@@ -18,7 +18,7 @@ CERTIFICATE_DAYS: Final = 825
 
 
 def make_files(folder: Path) -> None:
-    """The certificates and the first user's properties, as far as they are missing. Raises LogctlError."""
+    """Create the certificates and the first user's properties, as far as they are missing. Raises LogctlError."""
     from logctl.admin.access.certificates import WantedCertificate, make
 
     wanted = [WantedCertificate("node", ("localhost", "127.0.0.1", "::1"))]
@@ -27,7 +27,7 @@ def make_files(folder: Path) -> None:
 
 
 def make_admin(folder: Path) -> None:
-    """The first user's properties with a new password, unless they exist. Raises OperationFailed."""
+    """Write the first user's properties with a new password, unless they exist. Raises OperationFailed."""
     if not admin_properties(folder).exists():
         write_login(folder, ADMIN, new_password())
     make_private(folder)
@@ -87,7 +87,7 @@ def add_service_logins(folder: Path) -> bool:
 
 
 def _with_logins(context: Context, folder: Path) -> Context:
-    """The context with references to the folder's login files, for the services whose URL it leaves open."""
+    """Return the context with references to the folder's login files, for the services whose URL it leaves open."""
     from logctl.admin.contexts.service_kinds import KINDS
     from logctl.admin.contexts.services import LOGIN
     from logctl.local.folder_logins import login_file

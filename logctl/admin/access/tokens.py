@@ -38,7 +38,7 @@ def observe_tokens(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def observe_token_files(session: Session, paths: tuple[str, ...]) -> ObservedStates:
-    """The token in each file, as the cluster has it."""
+    """Return the token in each file, as the cluster has it."""
     known = observe_tokens(session, ()).states
     states = {path: known.get(_id_in(path), {"issued": False}) for path in paths if os.path.lexists(path)}
     return ObservedStates(states, {})
@@ -103,7 +103,7 @@ class ChangeTokenExpiry(NamedTuple):
     period_ms: int
 
     def check(self) -> None:
-        """Any text may be an id."""
+        """Accept any text as a token id."""
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(resources=(Resource("token", self.token_id),))
@@ -132,7 +132,7 @@ def _unknown(token_id: str) -> OperationFailed:
 
 
 def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outcomes:
-    """A token whose file cannot be written is expired again."""
+    """Create a delegation token, and write its file. A token whose file cannot be written is expired again."""
     wanted = CreateToken(**arguments)
     if dry:
         return {}
@@ -159,7 +159,7 @@ def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outc
 
 
 def change_expiry(session: Session, arguments: ExpiryArguments, dry: bool) -> Outcomes:
-    """Waits until the broker shows the expiry that the controller has answered: the plan cannot name it."""
+    """Renew or expire a token, and wait until the broker shows the expiry time that the controller returned."""
     cluster, deadline = session.cluster, session.deadline
     verb, token_id, period_ms = ChangeTokenExpiry(**arguments)
     if dry:

@@ -35,12 +35,14 @@ class UserRequest(NamedTuple):
     is_new: bool = False
 
     def check(self) -> None:
-        """Everything but the password itself, so that nothing is asked for in vain. Raises UsageError."""
+        """Check all arguments except the password, so that a wrong argument fails before the prompt. Raises
+        UsageError."""
         check_name(self.name)
         Credential(ASK if self.password == STDIN else self.password, self.mechanism, self.iterations).check()
 
     def resolve(self, session: Session) -> CreateUser | AlterUser:
-        """Raises UsageError for a password that cannot be read, is empty, or was typed in two ways."""
+        """Get the password, and return the operation. Raises UsageError for a password that cannot be read, is empty,
+        or was typed in two ways."""
         credential = Credential(self._found(session), self.mechanism, self.iterations)
         return (CreateUser if self.is_new else AlterUser)(self.name, credential)
 

@@ -58,7 +58,7 @@ class DeleteUserArguments(TypedDict):
 
 
 def observe_users(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """The users of these names; '*' for all of them."""
+    """Read the states of the users with these names; '*' stands for all users."""
     described = list_users(session.cluster, session.deadline, None if EVERY.name in names else names)
     states: dict[str, State] = {user.name: user.state() for user in described.users}
     if EVERY.name in names:
@@ -73,18 +73,18 @@ def observe_login_settings(session: Session, names: tuple[str, ...]) -> Observed
 
 
 def _enabled(snapshot: Snapshot) -> list[str]:
-    """The SCRAM mechanisms that listeners may offer: all of them where the brokers do not show the setting."""
+    """Return the SCRAM mechanisms that listeners may offer: all of them where the brokers do not show the setting."""
     enabled = (snapshot.states.get(LOGIN_SETTINGS) or {}).get("mechanisms", ())
     return [name for name in MECHANISMS if enabled is None or name in enabled]
 
 
 def default_mechanisms(snapshot: Snapshot) -> list[str]:
-    """The mechanisms of a new user for which none is named."""
+    """Return the mechanisms of a new user for which none is named."""
     return _enabled(snapshot) or ["SCRAM-SHA-256"]
 
 
 def users_seen(snapshot: Snapshot) -> dict[str, User]:
-    """All users of a snapshot that looked at EVERY."""
+    """Return all users of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     every = {} if state is None else state["users"]
     return {name: User(name, dict(user["mechanisms"])) for name, user in every.items()}
@@ -102,7 +102,7 @@ class Credential(NamedTuple):
     iterations: int = DEFAULT_ITERATIONS
 
     def check(self) -> None:
-        """Raises UsageError for what Kafka would refuse."""
+        """Raise UsageError for what Kafka would refuse."""
         if self.mechanism is not None:
             check_mechanism(self.mechanism)
         if not LEAST_ITERATIONS <= self.iterations <= MOST_ITERATIONS:
@@ -117,7 +117,7 @@ class Credential(NamedTuple):
             raise UsageError("a literal password is not accepted: other users of this machine could read it", PLACES)
 
     def arguments(self, name: str, mechanisms: Sequence[str] = ()) -> PasswordArguments:
-        """Of the step that sets the password for these mechanisms, or for the credential's own."""
+        """Return the arguments of the step that sets the password for these mechanisms, or for the credential's own."""
         first, further = mechanisms[0] if mechanisms else self.mechanism, list(mechanisms[1:])
         assert first is not None
         arguments = PasswordArguments(name=name, mechanism=first, iterations=self.iterations)
@@ -129,13 +129,13 @@ class Credential(NamedTuple):
 
 
 def check_mechanism(mechanism: str) -> None:
-    """Raises UsageError for a mechanism that Kafka does not know."""
+    """Raise UsageError for a mechanism that Kafka does not know."""
     if mechanism not in MECHANISMS:
         raise UsageError(f"{mechanism!r} is not a SCRAM mechanism", f"valid mechanisms: {' and '.join(MECHANISMS)}")
 
 
 def check_name(name: str) -> None:
-    """Raises UsageError for a name that cannot be used to log in."""
+    """Raise UsageError for a name that cannot be used to log in."""
     if not name:
         raise UsageError("the user name is empty")
     if name == EVERY.name or not name.isprintable():
@@ -269,7 +269,7 @@ def _existing(snapshot: Snapshot, name: str) -> User:
 
 
 def unknown_user(name: str, existing: Iterable[str]) -> OperationFailed:
-    """The refusal for a user that does not exist, with names that look alike."""
+    """Return the refusal for a user that does not exist, with names that look alike."""
     near = " or ".join(near_names(name, existing))
     hint = f"did you mean the user {near}?" if near else f"run `logctl user create {name}` to create the user"
     return OperationFailed(f"user {name} does not exist", hint)
@@ -280,7 +280,7 @@ def _described(mechanisms: Sequence[str], credential: Credential) -> str:
 
 
 def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ...]:
-    """The warning about a password that no listener asks for, on a cluster that has SCRAM logins."""
+    """Return the warning about a password that no listener asks for, on a cluster that has SCRAM logins."""
     enabled = _enabled(snapshot)
     if not enabled or set(mechanisms) & set(enabled):
         return ()
@@ -291,7 +291,7 @@ def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ..
 
 
 def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:
-    """Salt, hash and set a password by AlterUserScramCredentials; Kafka cannot rehearse it."""
+    """Salt, hash and set a password by AlterUserScramCredentials; Kafka has no dry run for this request."""
     need(session.cluster, "AlterUserScramCredentials", session.deadline)
     name, iterations = arguments["name"], arguments["iterations"]
     if dry:
@@ -304,7 +304,7 @@ def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> O
 
 
 def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outcomes:
-    """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka cannot rehearse it."""
+    """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline
     need(cluster, "AlterUserScramCredentials", deadline)
     if dry:
@@ -320,14 +320,14 @@ def _mechanisms_of(cluster: Cluster, name: str, deadline: Deadline) -> Iterable[
 
 
 def typed_password(text: str) -> Secret:
-    """The password typed at the terminal or read from stdin. Raises UsageError when it is empty."""
+    """Return the password typed at the terminal or read from stdin. Raises UsageError when it is empty."""
     if not text:
         raise UsageError("cannot set SCRAM credentials: the password is empty")
     return Secret(text)
 
 
 def refuse_unreadable(user: str, place: str) -> None:
-    """Raises UsageError when there is no password at the place that was named."""
+    """Raise UsageError when there is no password at the place that was named."""
     _password({"name": user, "password_from": place})
 
 

@@ -56,7 +56,7 @@ class ValueType(NamedTuple):
     hidden: bool = False
 
     def read(self, name: str, given: Any, hint: str = "") -> Any:
-        """The value of the argument `name` in this type. Raises UsageError."""
+        """Convert the value of the argument `name` to this type. Raises UsageError."""
         try:
             return self.convert(given)
         except (LookupError, TypeError, ValueError):
@@ -79,7 +79,7 @@ class ChangeArgument(NamedTuple):
 
     @property
     def option(self) -> str:
-        """The shell's flag."""
+        """Return the shell's flag."""
         return self.about.option or f"--{self.name.replace('_', '-')}"
 
     @property
@@ -88,21 +88,22 @@ class ChangeArgument(NamedTuple):
 
     @property
     def takes_list_as_text(self) -> bool:
-        """Whether the shell writes a list as one word, such as 1,2 or 1:2,2:3. A file may write the list itself."""
+        """Return whether the shell writes a list as one word, such as 1,2 or 1:2,2:3. A file may write the list
+        itself."""
         return self.type is str and "," in self.about.value
 
     @property
     def noun(self) -> str:
-        """What one value is, in a sentence: 'topic'."""
+        """Return the noun for one value in a sentence, such as 'topic'."""
         return (self.about.value or self.name).partition("[")[0].lower()
 
     @property
     def missing(self) -> str:
-        """The message when the argument is required and not given."""
+        """Return the message when the argument is required and not given."""
         return self.about.missing or f"no {self.noun} was named"
 
     def convert(self, given: Any) -> Any:
-        """The value in the type of the argument; text is converted, as forms and files give it. Raises UsageError."""
+        """Convert a value from the shell, a form or a file to the argument's type. Raises UsageError."""
         if self.about.bare_name and isinstance(given, str | int | list | tuple):
             given = [text if "=" in text else f"{self.about.bare_name}={text}" for text in _texts(given)]
         if self.type is dict and isinstance(given, str | list | tuple):
@@ -121,7 +122,7 @@ class ChangeArgument(NamedTuple):
         return value
 
     def words(self, value: Any) -> list[str]:
-        """The argument on a command line; a secret is left to the shell's prompt."""
+        """Return the argument's words on a command line. A secret is left to the shell's prompt."""
         if self.is_secret:
             return []
         if self.type is bool:
@@ -139,7 +140,7 @@ class ChangeArgument(NamedTuple):
 
 
 def fields_of(build: Callable[..., Any]) -> tuple[ChangeArgument, ...]:
-    """The arguments of a catalogue function, without the session and the shared arguments of a read."""
+    """Return the arguments of a catalogue function, without the session and the shared arguments of a read."""
     # The answer's type is there for type checkers alone, so only the parameters' annotations are evaluated.
     every = signature(build).parameters.values()
     parameters = [
@@ -191,7 +192,7 @@ def _number(given: Any) -> float:
 
 
 def _text(given: Any) -> str:
-    """Files write numbers and truth without quotes; lists and tables are no text."""
+    """Convert a scalar to text. Raises ValueError for a list or a mapping."""
     if isinstance(given, bool):
         return str(given).lower()
     if isinstance(given, str | int | float):
@@ -210,7 +211,8 @@ def _table(given: Any) -> dict[str, str | Secret]:
 
 
 def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE") -> dict[str, str]:
-    """['a=1'] -> {'a': '1'}. `option`: what they are given with, and `form`, for the message. Raises UsageError."""
+    """Parse NAME=VALUE texts into a mapping. `option`: what they are given with, and `form`, for the message. Raises
+    UsageError."""
     lead = f"{option} " if option else ""
     values: dict[str, str] = {}
     for text in texts:

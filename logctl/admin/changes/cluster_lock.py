@@ -19,15 +19,16 @@ from logctl.common.private_folders import make_private_folder
 
 
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:
-    """Hold the cluster. `folder`: of the journal. Raises Declined, naming the owner, while another run has it."""
+    """Lock the cluster for one playbook run. `folder` is the journal's folder. Raises Declined, naming the owner, while
+    another run holds the lock."""
     hint = "wait for the running playbook to finish; `logctl playbook history` lists this machine's playbook runs"
     return _locked("cluster", cluster_id, folder, owner, "a playbook is running on this cluster already", hint)
 
 
 @contextmanager
 def only_restart_on(cluster_id: str | None, folder: Path, node_id: int) -> Iterator[None]:
-    """Raises Declined while another node is restarted: both checks before the stop could pass at the same time. An
-    unwritable folder, as with LOGCTL_JOURNAL=off, excludes nothing."""
+    """Lock the cluster for the restart of one node. Raises Declined while another node is restarted: both checks before
+    the stop could pass at the same time. An unwritable folder, as with LOGCTL_JOURNAL=off, excludes nothing."""
     owner = f"node {node_id}, by process {os.getpid()}"
     hint = "logctl restarts one node at a time: repeat the command when the other restart command has finished"
     with ExitStack() as stack:

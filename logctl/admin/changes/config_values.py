@@ -18,14 +18,15 @@ _SETS: Final = ("cleanup.policy", "log.cleanup.policy")
 
 
 def same_value(name: str, kind: str, first: str | None, other: str | None) -> bool:
-    """Do two texts of the setting `name`, which is of type `kind`, mean the same? None is no value."""
+    """Return whether two texts mean the same value of the setting `name`, whose type is `kind`. None stands for no
+    value."""
     if first is None or other is None or first == other:
         return first == other
     return _meaning(name, kind, first) == _meaning(name, kind, other)
 
 
 def _meaning(name: str, kind: str, text: str) -> object:
-    """The parsed value; the text itself where it cannot be parsed: the cluster reports what is wrong with it."""
+    """Parse the text of a setting. Invalid text is returned unparsed, because the cluster reports the error."""
     plain = text.strip()
     try:
         match kind:
@@ -45,11 +46,11 @@ def _meaning(name: str, kind: str, text: str) -> object:
 
 
 def entries_of(text: str) -> list[str]:
-    """The entries of a list."""
+    """Split a comma-separated list into its entries."""
     return [entry.strip() for entry in text.split(",") if entry.strip()]
 
 
 def unset_value_term(entity_kind: str) -> str:
-    """What messages call the value that applies once a setting is unset. A broker falls back to the cluster-wide value
-    and then to its configuration file, before the default."""
+    """Return what messages call the value that applies once a setting is unset. A broker falls back to the cluster-wide
+    value and then to its configuration file, before the default."""
     return "inherited value" if entity_kind in ("broker", "all") else "default"

@@ -42,7 +42,7 @@ class Consequence(NamedTuple):
 
     @property
     def sentence(self) -> str:
-        """Label, message and advice on one line."""
+        """Return the label, message and advice on one line."""
         label = f"{self.label[0].lower()}{self.label[1:]}: " if self.label else ""
         return label + "; ".join(filter(None, (self.message, self.advice)))
 

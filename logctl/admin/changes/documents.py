@@ -28,11 +28,11 @@ class Value:
 
     @property
     def where(self) -> str:
-        """'topics.yaml:7'."""
+        """Return the file and the line, such as 'topics.yaml:7'."""
         return f"{self.file}:{self._node.line}"
 
     def wrong(self, sentence: str, hint: str = "") -> UsageError:
-        """The error with this sentence and the position."""
+        """Return the error with this sentence and the position."""
         return UsageError(f"{self.where}: {self.path}{': ' if self.path else ''}{sentence}", hint)
 
     @property
@@ -41,7 +41,7 @@ class Value:
 
     @property
     def is_left_empty(self) -> bool:
-        """Whether nothing is written here, not even `null`."""
+        """Return whether nothing is written here, not even `null`."""
         return self.is_null and not self._node.value
 
     @property
@@ -53,7 +53,7 @@ class Value:
         return self._node.kind == "mapping"
 
     def pairs(self) -> dict[str, Value]:
-        """Names that are the document's own, each with its value."""
+        """Return the values of a mapping by name. Raises UsageError for another type, or a repeated name."""
         if not self.is_mapping:
             raise self.wrong(f"a mapping of names to values was expected, not {self._shown}")
         values: dict[str, Value] = {}
@@ -67,8 +67,9 @@ class Value:
     def fields(
         self, known: Iterable[str], required: Iterable[str] = (), restricting: Iterable[str] = ()
     ) -> dict[str, Value]:
-        """Fields that must be among `known`. Of those that may be left out, null is the same as left out, except for
-        the `restricting` fields, whose absence widens the entry: an unset variable of a template leaves null."""
+        """Return the fields of a mapping, whose names must be among `known`. An optional field that is null counts as
+        absent. A `restricting` field may not be null: its absence widens the entry, and an unset variable of a template
+        leaves null."""
         values, names = self.pairs(), list(known)
         for name, value in values.items():
             if name not in names:
@@ -84,19 +85,19 @@ class Value:
         return {name: value for name, value in values.items() if not value.is_null or name in required}
 
     def each(self) -> list[Value]:
-        """The entries of a list."""
+        """Return the entries of a list."""
         if not self.is_list:
             raise self.wrong(f"a list was expected, not {self._shown}")
         return [Value(node, self.file, f"{self.path}[{index}]") for index, node in enumerate(self._node.value)]
 
     def text(self) -> str:
-        """A scalar as it is written; not null, not empty."""
+        """Return a scalar as it is written. Raises UsageError for a null or empty value."""
         if self._node.kind != "scalar" or self.is_null or not self._node.value:
             raise self.wrong(f"a string was expected, not {self._shown}")
         return str(self._node.value)
 
     def value_text(self) -> str:
-        """The value of a setting: a scalar as it is written. An empty one is written ''."""
+        """Return the value of a setting: a scalar as it is written. An empty one is written ''."""
         if self._node.kind == "scalar" and not self.is_null:
             return str(self._node.value)
         if self.is_null:
@@ -106,11 +107,11 @@ class Value:
         )
 
     def texts(self) -> list[str]:
-        """A list of texts; a single one may stand for a list of one."""
+        """Return a list of texts. A single text counts as a list with one entry."""
         return [entry.text() for entry in self.each()] if self.is_list else [self.text()]
 
     def whole(self, least: int) -> int:
-        """A whole number from `least` up. It may stand in quotes, as tools that rewrite YAML put it."""
+        """Return a whole number from `least` up. It may stand in quotes, as tools that rewrite YAML put it."""
         text = self.text()
         if not text.isascii() or not text.isdigit() or len(text) > 100 or int(text) < least:
             raise self.wrong(f"{self._shown} must be a whole number, {least} or more")
@@ -125,17 +126,18 @@ class Value:
 
 
 def read_documents(path: str) -> list[Value]:
-    """The documents of a file; '-' reads stdin. Raises UsageError."""
+    """Read the documents of a file; '-' reads stdin. Raises UsageError."""
     return documents_in(read_text(path), source_name(path))
 
 
 def documents_in(text: str, file: str) -> list[Value]:
-    """The documents of a text; empty ones are left out. Raises UsageError."""
+    """Parse the documents of a text, and leave out the empty documents. Raises UsageError."""
     return [Value(node, file) for node in compose(text, file) if not node.is_null]
 
 
 def files_of(paths: Iterable[str]) -> list[str]:
-    """The files meant: a folder stands for the .yaml, .yml and .json files in it, by name. Raises UsageError."""
+    """Return the paths, with each folder replaced by its .yaml, .yml and .json files in sorted order. Raises
+    UsageError."""
     files: list[str] = []
     for path in paths:
         if path == "-" or not Path(path).is_dir():

@@ -33,7 +33,7 @@ class ExplainedOutcomes(dict[Resource, LogctlError | None]):
 
 
 def explained(resource: Resource, sentence: str, seen: State = None) -> Outcomes:
-    """Returns the outcome of an action that changed one resource. `seen`: the state that it has verified, if any."""
+    """Return the outcome of an action that changed one resource. `seen`: the state that it has verified, if any."""
     outcomes = ExplainedOutcomes([resource])
     outcomes.sentences[resource] = sentence
     if seen is not None:

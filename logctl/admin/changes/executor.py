@@ -98,7 +98,8 @@ class Recorder:
 
 
 def action_named(name: str) -> Action:
-    """The action that a step names. Raises UsageError for a name that there is none for: the plan came from a file."""
+    """Return the action that a step names. Raises UsageError for an unknown name, which an edited plan file may
+    have."""
     noun, _, verb = name.partition(".")
     module = resource_kind(noun).actions
     known: Mapping[str, Action] = load(module).ACTIONS if module else {}
@@ -128,7 +129,7 @@ def rehearse(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
 
 
 def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -> None:
-    """Rehearse the plan, and raise the first error with which the cluster would refuse a step."""
+    """Validate the plan, and raise the first error with which the cluster would refuse a step."""
     session.cluster.skipped_validation = ""
     for event in rehearse(plan, session, left):
         if isinstance(event, ItemFailed):
@@ -174,8 +175,9 @@ def execute(
 
 
 def _still_left(plan: Plan, previewed: Remaining, now: Snapshot) -> Remaining:
-    """The steps of an interrupted plan go on taking effect, so fewer steps than in the preview may be left; their
-    resources are still verified. Raises StalePlan when a step is needed that the preview did not show."""
+    """Return the steps that are still left after the preview. The steps of an interrupted plan go on taking effect, so
+    fewer steps than in the preview may be left; their resources are still verified. Raises StalePlan when a step is
+    needed that the preview did not show."""
     left = remaining(plan, previewed.done, now)
     if not set(left.steps) <= set(previewed.steps):
         hint = "check the cluster's current state, and repeat the command"
@@ -243,7 +245,7 @@ class _Run:
         self._end("done", None)
 
     def _end(self, outcome: str, error: LogctlError | None) -> None:
-        """Best effort: a plan without an end reads as interrupted, and a later run looks at the cluster."""
+        """Record the end of the plan, if the journal can be written. A plan without an end counts as interrupted."""
         try:
             self._recorder.ended(outcome, error)
         except Declined:
@@ -288,7 +290,7 @@ class _Run:
             raise Cancelled("cancelled", hint)
 
     def _findings(self, step: Step) -> tuple[str, ...]:
-        """What the checks that the step names find; a cluster that cannot be looked at ends the run."""
+        """Run the step's health checks, and return their findings. Halts the run if the cluster cannot be read."""
         if not step.gates:
             return ()
         try:
@@ -298,7 +300,7 @@ class _Run:
             return (failure.message,)
 
     def _obstacle(self, step: Step) -> LogctlError | None:
-        """Why the step is not begun; None when it may be."""
+        """Return why the step is not begun; None when it may be."""
         if self._halt is None and self._deadline.expired and (self._accepted or self._failed or self._doubtful):
             self._halt = DeadlineExceeded(f"plan '{self._plan.title}' timed out after {self._deadline.timeout_s:g} s")
         if self._halt is not None:
@@ -382,7 +384,7 @@ class _Run:
                 backoff.pause(self._deadline)
 
     def _verified(self, change: Change, now: Snapshot) -> Verified | None:
-        """The event for a change whose result is seen."""
+        """Return the event for a change whose result is seen."""
         resource = change.resource
         seen = self._seen.get(resource) or state_of(now, resource)
         if resource in self._seen or (resource.name not in now.failures and agrees(seen, change.after, now.types)):
@@ -432,7 +434,7 @@ def _joined(kind: type[LogctlError], sentences: Sequence[str]) -> LogctlError:
 
 
 def _with_name(resource: Resource, error: LogctlError) -> str:
-    """The error's sentence, with the resource and Kafka's name of the error if it contains neither."""
+    """Return the error's sentence, with the resource and Kafka's name of the error if it contains neither."""
     said = str(error)
     if error.kafka_name and error.kafka_name not in said:
         said = f"{error.kafka_name}: {said}"

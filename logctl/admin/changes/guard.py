@@ -61,7 +61,7 @@ class Facts(NamedTuple):
 
 
 def rule(plan: Plan, facts: Facts) -> Ruling:
-    """Whether the plan may run."""
+    """Decide whether the plan may run, needs a confirmation, or is refused."""
     refusal = _forbidden(plan, facts)
     if refusal is not None:
         return refusal
@@ -83,7 +83,8 @@ def rule(plan: Plan, facts: Facts) -> Ruling:
 
 
 def name_of(plan: Plan, context: str | None) -> str:
-    """What confirms the plan when it is typed: the name of its resource, or of the context when there are several."""
+    """Return the name that confirms the plan: the name of its resource, or of the context if the plan has several
+    resources."""
     resources = [change.resource for change in plan.changes]
     resources = [resource for resource in resources if resource_kind(resource.kind).names_plan] or resources
     implied = {kind for resource in resources for kind in resource_kind(resource.kind).implies}

@@ -75,7 +75,7 @@ class JournalledPlan:
 
     @property
     def moves_replicas(self) -> bool:
-        """Whether it starts or cancels a reassignment."""
+        """Return whether the plan starts or cancels a reassignment."""
         return any(step["action"] in ("replicas.move", "move.cancel") for step in self.document["steps"])
 
     @property
@@ -84,7 +84,7 @@ class JournalledPlan:
 
     @property
     def state(self) -> str:
-        """One of STATES."""
+        """Return the plan's state, which is one of STATES."""
         if self.running:
             return RUNNING
         if self.undone_by is not None:
@@ -92,7 +92,7 @@ class JournalledPlan:
         return self.outcome or INTERRUPTED
 
     def plan(self) -> Plan:
-        """The plan itself. Raises UsageError when this logctl cannot read it."""
+        """Parse the recorded plan. Raises UsageError if this version of logctl cannot read the plan."""
         return plan_from(self.document, f"plan {self.plan_id} in the audit journal")
 
     def step(self, number: int) -> StepRecord:
@@ -100,12 +100,12 @@ class JournalledPlan:
 
     @property
     def done(self) -> frozenset[int]:
-        """The steps that the cluster is known to have done."""
+        """Return the steps that the cluster is known to have done."""
         return frozenset(number for number, step in self.steps.items() if step.state == DONE)
 
     def refuse_unsettled(self, verb: str) -> None:
-        """Raises Declined for a plan that cannot be resumed or undone (`verb`): another process carries it out, or it
-        was taken back already."""
+        """Raise Declined if another process is running the plan, or the plan was undone. `verb` is 'resumed' or
+        'undone', for the message."""
         if self.running:
             raise Declined(
                 f"plan {self.plan_id} cannot be {verb}: process {self.pid} of {self.by} is still running the plan",
@@ -121,7 +121,7 @@ class JournalledPlan:
     # -- one entry after the other -----------------------------------------------------------------------------------
 
     def add(self, entry: Mapping[str, Any]) -> None:
-        """Take in an entry that follows. Raises LookupError, TypeError or ValueError for one that makes no sense."""
+        """Apply the plan's next journal entry. Raises LookupError, TypeError or ValueError for a malformed entry."""
         handle = getattr(self, f"_on_{entry['event']}", None)
         if handle is not None:
             handle(entry)
@@ -166,8 +166,8 @@ class History(NamedTuple):
     damaged: int
 
     def to_resume(self, wanted: str) -> JournalledPlan:
-        """As `find`. Reassignments and rolling restarts last long, so changes that were finished meanwhile do not hide
-        the cluster's last of each kind from 'last'."""
+        """Find the plan to resume, as `find` does. Reassignments and rolling restarts last long, so changes that were
+        finished meanwhile do not hide the cluster's last of each kind from 'last'."""
         newest = self.find(wanted)
         if wanted != "last" or newest.state != DONE:
             return newest
@@ -178,8 +178,8 @@ class History(NamedTuple):
         return max(interrupted, key=self.records.index, default=newest)
 
     def to_undo(self, wanted: str, command: str = "logctl audit undo") -> JournalledPlan:
-        """As `find`, but raises Declined if 'last' is itself an undo: to undo that would apply the change again.
-        `command`: the words that take an id, for the hint."""
+        """Find the plan to undo, as `find` does. Raises Declined if 'last' is itself an undo, because undoing that
+        would apply the change again. `command`: the words that take an id, for the hint."""
         record = self.find(wanted)
         if wanted != "last" or not self._is_undo(record):
             return record
@@ -192,7 +192,8 @@ class History(NamedTuple):
         )
 
     def _is_undo(self, record: JournalledPlan) -> bool:
-        """The undo of an undo applies the change again, and so counts as a change."""
+        """Return whether the plan is an undo. The undo of an undo applies the change again, and so counts as a
+        change."""
         if record.undoes is None:
             is_rollback = any(step["arguments"].get("is_rollback") for step in record.document["steps"])
             return is_rollback or record.command.split()[1:3] == ["reassign", "rollback"]
@@ -200,7 +201,7 @@ class History(NamedTuple):
         return undone is None or not self._is_undo(undone)
 
     def find(self, wanted: str) -> JournalledPlan:
-        """The plan with this id, or the only one whose id begins so; 'last': the newest. Raises UsageError."""
+        """Return the plan with this id or unique id prefix, or the newest plan for 'last'. Raises UsageError."""
         if wanted == "last" and self.records:
             return self.records[-1]
         matches = [record for record in self.records if wanted and record.plan_id.startswith(wanted.lower())]
@@ -214,7 +215,7 @@ class History(NamedTuple):
 
 
 def read_history(journal: Journal) -> History:
-    """What the journal holds. A line that cannot be read is left out and counted. Raises UsageError."""
+    """Read all plans of the journal. A line that cannot be read is left out and counted. Raises UsageError."""
     records: dict[str, JournalledPlan] = {}
     damaged = 0
     for entry in journal.entries():

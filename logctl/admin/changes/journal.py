@@ -78,11 +78,11 @@ class Journal:
         self.path = self.folder / "journal.jsonl"
 
     def begin(self, plan: Plan, circumstances: Invocation) -> Recording:
-        """A recorder of a plan that is about to be carried out."""
+        """Return a recorder of a plan that is about to be carried out."""
         return Recording(self, plan, circumstances)
 
     def resume(self, plan_id: str, circumstances: Invocation) -> Recording:
-        """A recorder that goes on with the entries of a plan."""
+        """Return a recorder that goes on with the entries of a plan."""
         return Recording(self, None, circumstances, plan_id)
 
     def append(self, entry: Mapping[str, Any]) -> None:
@@ -123,7 +123,7 @@ class Journal:
     # -- reading -----------------------------------------------------------------------------------------------------
 
     def entries(self) -> Iterator[dict[str, Any] | None]:
-        """All entries in the order written; None for a line that cannot be read. Raises UsageError."""
+        """Yield all entries in the order written; None for a line that cannot be read. Raises UsageError."""
         try:
             with self.path.open("rb") as lines:
                 for line in lines:
@@ -135,7 +135,7 @@ class Journal:
             raise UsageError(f"the audit journal {self.path} cannot be read: {error.strerror}") from None
 
     def is_running(self, plan_id: str) -> bool:
-        """Does a process hold the plan?"""
+        """Return whether a process holds the plan's lock."""
         try:
             file = os.open(self.folder / "running" / plan_id, os.O_RDONLY | os.O_CLOEXEC)
         except OSError:
@@ -151,7 +151,7 @@ class Journal:
     # -- running plans -------------------------------------------------------------------------------------------------
 
     def new_id(self) -> tuple[str, int]:
-        """An id that no other plan has, later ones sorting after earlier ones, and the lock that goes with it."""
+        """Allocate a plan id, and return the id with the descriptor of its lock. Ids sort by time."""
         while True:
             plan_id = _encoded(int(time.time()), 7) + _encoded(secrets.randbelow(32**3), 3)
             try:
@@ -162,7 +162,8 @@ class Journal:
                 raise self._unwritable(error) from None
 
     def take(self, plan_id: str) -> int:
-        """The lock of a plan that is taken up again. Raises Declined while another process has it."""
+        """Lock a plan that is being resumed, and return the descriptor. Raises Declined while another process holds the
+        lock."""
         until_s = time.monotonic() + _LOCK_PATIENCE_S
         while True:
             try:
@@ -191,7 +192,7 @@ class Journal:
         return file
 
     def release(self, plan_id: str, lock: int, whole: bool) -> None:
-        """Let go of a plan; `whole`: its end is written down."""
+        """Release the plan's lock. With `whole`, the plan's end is recorded, and the lock file is removed."""
         if whole:
             try:
                 (self.folder / "running" / plan_id).unlink(missing_ok=True)
@@ -213,7 +214,8 @@ class Recording(Recorder):
         self.plan_id = plan_id
 
     def planned(self) -> None:
-        """Written before anything is done. Raises Unwritable, and Declined when the plan runs elsewhere."""
+        """Lock the plan and record its start, before any step is sent. Raises Unwritable, and Declined when the plan
+        runs elsewhere."""
         whereabouts = {**written_by(), **self._circumstances._asdict()}
         try:
             if self._plan is None:
@@ -262,12 +264,12 @@ class Recording(Recorder):
 
 
 def written_by() -> dict[str, Any]:
-    """The author of an entry, as entries have it."""
+    """Return the fields that name the author of a journal entry."""
     return {"by": _who(), "pid": os.getpid()}
 
 
 def _who() -> str:
-    """The user and the host; under sudo also the user who called it."""
+    """Return the user and the host; under sudo also the user who called it."""
     import pwd
 
     try:
@@ -284,7 +286,7 @@ def _error_entry(error: LogctlError) -> dict[str, Any]:
 
 
 def entry_time() -> str:
-    """Now, as entries have it."""
+    """Return the current time in the format of journal entries."""
     return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 

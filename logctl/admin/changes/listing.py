@@ -138,7 +138,8 @@ def shown(record: JournalledPlan) -> ShownPlan:
 
 
 def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequence[Mapping[str, Any]]], str]) -> str:
-    """User, time, cluster and outcome of the plan, and each difference. `table` formats rows for the front end."""
+    """Format the user, time, cluster and outcome of the plan, and each difference. `table` formats rows for the front
+    end."""
     from logctl.admin.changes.operation import Change
     from logctl.admin.changes.preview import history_text
     from logctl.admin.changes.snapshot import Resource

@@ -50,7 +50,7 @@ class Step(NamedTuple):
     operator.
 
     `about`: the resources it changes; all of the plan's when empty. `undo` is None if it cannot be undone.
-    `gates` name the health checks (admin/checks) that must find nothing before the step begins.
+    `gates` name the health checks (`admin/nodes/checks.py`) that must find nothing before the step begins.
     """
 
     action: str
@@ -97,8 +97,8 @@ class Plan(NamedTuple):
         return self._replace(changes=(*self.changes, *(Change(resource, {}, {}) for resource in missing)))
 
     def document(self) -> dict[str, Any]:
-        """The plan as a machine reads it, with everything that it takes to carry it out later (`admin/plan_files`
-        reads it). Secrets are left out of it."""
+        """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
+        later."""
         document: dict[str, Any] = concealed(
             {
                 "logctl_plan": PLAN_VERSION,
@@ -125,7 +125,7 @@ PLAN_VERSION: Final = 1
 
 
 def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
-    """Raises UsageError when the plan was made for a service at other URLs than the snapshot's, or for another service
+    """Raise UsageError when the plan was made for a service at other URLs than the snapshot's, or for another service
     at the same URL."""
     for name, urls in snapshot.services.items():
         planned = plan.services.get(name, urls)
@@ -144,7 +144,7 @@ def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
 
 
 def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> Plan:
-    """One after the other, for resources that have observers of their own."""
+    """Concatenate plans whose resources have observers of their own."""
     changes = tuple(change for plan in plans for change in plan.changes)
     steps = tuple(step for plan in plans for step in plan.steps)
     warnings = tuple(warning for plan in plans for warning in plan.warnings)

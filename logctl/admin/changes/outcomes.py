@@ -19,7 +19,7 @@ _FEW: Final = 6
 
 
 def outcome(event: Verified) -> str:
-    """The sentence of a change that was seen in the cluster."""
+    """Return the sentence of a change that was seen in the cluster."""
     if event.sentence:
         return event.sentence
     kind, name = event.change.resource
@@ -53,7 +53,7 @@ def _moved(name: str, seen: Mapping[str, Any]) -> str:
 
 
 def _set_aside(log_dir: str, seen: Mapping[str, Any]) -> str:
-    """The directory was renamed: the last of the names that it can have got is its own."""
+    """Describe the removal of a node, with the new name of its directory."""
     place = Path(log_dir)
     kept = sorted(place.parent.glob(f"removed-{place.name}*"), key=lambda path: (len(path.name), path.name))
     where = f"; its data is kept in {kept[-1]}" if kept else ""
@@ -138,14 +138,15 @@ def _setting(name: str, value: object) -> str:
 
 
 def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
-    """A few of the many that a group's or a quota's change decides: ['orders:0=5', 'no producer_byte_rate']."""
+    """Format the first few offsets or quota limits of a change: ['orders:0=5', 'no producer_byte_rate']."""
     pairs = {place_cell(name): offset for name, offset in after.get("offsets", {}).items()} | after.get("limits", {})
     texts = [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
     return texts[:_FEW] + ([f"and {len(texts) - _FEW} more"] if len(texts) > _FEW else [])
 
 
 def progress_text(event: Progressed) -> str:
-    """'3 of 12 partitions done, 1.2 GiB of 4.0 GiB, about 2 min left, throttled to 10 MiB/s'."""
+    """Format a step's progress: '3 of 12 partitions done, 1.2 GiB of 4.0 GiB, about 2 min left, throttled to 10
+    MiB/s'."""
     parts = [
         f"{event.done} of {counted(event.total, event.noun)} done"
         if event.total

@@ -23,14 +23,14 @@ _HINT: Final = "to write a plan file, run the command that makes the change with
 
 
 def read_plan(text: str, where: str) -> Plan:
-    """The plan in the text of the file `where`. Raises UsageError."""
+    """Parse the plan in the text of the file `where`. Raises UsageError."""
     if text.lstrip().startswith("{") or where.lower().endswith(".json"):
         return plan_from(json_text.parse(text, where, _HINT, OUTPUT_VALUES_MAX), where)
     return plan_from(yaml_text.load(text, where, _HINT), where)
 
 
 def plan_from(document: object, where: str) -> Plan:
-    """The plan that the document holds; `where` is how a complaint begins. Raises UsageError."""
+    """Build the plan from its document. Error messages begin with `where`. Raises UsageError."""
     node = _Node(document, where)
     version = node.mapping().get("logctl_plan")
     if version is None:
@@ -61,7 +61,7 @@ def _named_texts(node: _Node) -> dict[str, str]:
 
 
 def secrets_missing(arguments: object) -> bool:
-    """Does a value read '(not shown)' where a secret was? Then it cannot be sent."""
+    """Return whether any value is the placeholder of a secret. Such arguments cannot be sent."""
     if isinstance(arguments, Mapping):
         return any(map(secrets_missing, arguments.values()))
     if isinstance(arguments, list | tuple):
@@ -83,7 +83,7 @@ class _Node:
         self.path = path
 
     def __getitem__(self, name: str) -> _Node:
-        """The field of that name; None where it is left out."""
+        """Return the field of that name; None where it is left out."""
         return _Node(self.mapping().get(name), self.where, f"{self.path}.{name}" if self.path else name)
 
     def refuse(self, sentence: str) -> NoReturn:
@@ -170,7 +170,7 @@ def _arguments(step: _Node) -> Mapping[str, Any]:
 
 
 def _with_settings(value: Any, fields: tuple[str, ...]) -> Any:
-    """The same with settings as text, because a plan that was edited by hand may have them as numbers."""
+    """Return the value with its settings as text, because a plan that was edited by hand may have numbers."""
     if isinstance(value, list):
         return [_with_settings(entry, fields) for entry in value]
     if not isinstance(value, Mapping):

@@ -171,7 +171,8 @@ def warning_sentences(plan: Plan) -> list[str]:
 
 
 def service_lines(plan: Plan) -> list[str]:
-    """'Connect cluster: http://127.0.0.1:8083 (group billing)', for each service that the plan goes to."""
+    """Return a line for each service that the plan changes: 'Connect cluster: http://127.0.0.1:8083 (group
+    billing)'."""
     if not plan.services:
         return []
     from logctl.admin.contexts.service_kinds import KINDS
@@ -198,7 +199,7 @@ def _difference_lines(changes: Iterable[Change]) -> list[PreviewLine]:
 
 
 def _has_visible_states(change: Change) -> bool:
-    """Whether the states show what happens to the resource; otherwise only the steps do."""
+    """Return whether the states show what happens to the resource; otherwise only the steps do."""
     is_changed = change.before != change.after and BY_STEP not in (change.after or {})
     return is_changed and resource_kind(change.resource.kind).previews_states
 

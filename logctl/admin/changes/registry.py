@@ -74,12 +74,12 @@ class CatalogueEntry:
 
     @property
     def name(self) -> str:
-        """'topic delete'."""
+        """Return the noun and the verb, such as 'topic delete'."""
         return f"{self.noun} {self.verb}"
 
     @property
     def command(self) -> str:
-        """The shell's command without arguments: 'logctl sql query pause'."""
+        """Return the shell's command without arguments: 'logctl sql query pause'."""
         return " ".join(["logctl", *nested(self.name.split())])
 
     @property
@@ -88,7 +88,7 @@ class CatalogueEntry:
 
     @property
     def details(self) -> str:
-        """The whole description, the summary first."""
+        """Return the whole description, the summary first."""
         return getdoc(self._function) or ""
 
     @cached_property
@@ -99,8 +99,8 @@ class CatalogueEntry:
         return [field for field in self.fields if field.name in names]
 
     def _checked(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
-        """The converted arguments; None means not given. Raises UsageError for an argument that is unknown, missing or
-        of another type."""
+        """Return the converted arguments; None means not given. Raises UsageError for an argument that is unknown,
+        missing or of another type."""
         given = self._converted(arguments)
         for field in self.fields:
             if field.required and given.get(field.name) in (None, "", (), {}):
@@ -109,7 +109,7 @@ class CatalogueEntry:
         return given
 
     def command_line(self, arguments: Mapping[str, Any]) -> str:
-        """The shell's line with these arguments."""
+        """Return the shell's line with these arguments."""
         from logctl.admin.listings import shell_words
 
         given = self._converted(arguments)
@@ -145,7 +145,7 @@ class RegisteredChange(CatalogueEntry):
         self.restricted_by = [(names,) if isinstance(names, str) else names for names in restricted_by]
 
     def refuse_empty(self, written: Mapping[str, Any]) -> None:
-        """Raises UsageError for an argument that was written without a value, as an unset variable leaves it: an empty
+        """Raise UsageError for an argument that was written without a value, as an unset variable leaves it: an empty
         text, or a restriction that is null or an empty list. Such an argument must not count as left out."""
         for field in self.fields:
             value = written.get(field.name)
@@ -163,7 +163,7 @@ class RegisteredChange(CatalogueEntry):
                 )
 
     def operation(self, arguments: Mapping[str, Any]) -> Operation | Unresolved:
-        """The operation for arguments by name. Raises UsageError."""
+        """Return the operation for arguments by name. Raises UsageError."""
         operation: Operation | Unresolved = self._function(**self._checked(arguments))
         return operation
 
@@ -185,7 +185,7 @@ def change(
 
 
 def nouns() -> tuple[str, ...]:
-    """Every noun of the catalogue."""
+    """Return every noun of the catalogue."""
     from pkgutil import iter_modules
 
     modules = [module.name for module in iter_modules(import_module(_CATALOGUE).__path__) if module.name.isalpha()]
@@ -211,12 +211,12 @@ def _noun_of(module: str) -> str:
 
 
 def entries_of(noun: str, kind: type[_Entry]) -> dict[str, _Entry]:
-    """The changes or the reads of a noun, by verb."""
+    """Return the changes or the reads of a noun, by verb."""
     return {entry.verb: entry for entry in vars(module_of(noun)).values() if isinstance(entry, kind)}
 
 
 def changes_of(noun: str) -> dict[str, RegisteredChange]:
-    """The changes of a noun, by verb. Raises UsageError for a noun without any."""
+    """Return the changes of a noun, by verb. Raises UsageError for a noun without any."""
     by_verb = entries_of(noun, RegisteredChange) if is_noun(noun) else {}
     if not by_verb:
         known = tuple(dict.fromkeys(entry.noun for entry in changes()))
@@ -228,7 +228,8 @@ def changes_of(noun: str) -> dict[str, RegisteredChange]:
 
 
 def find(noun: str, verb: str) -> RegisteredChange:
-    """Raises UsageError, with a verb that looks alike, where there is none."""
+    """Return the change with this noun and verb. Raises UsageError, suggesting a similar verb, if no such change
+    exists."""
     by_verb = changes_of(noun)
     if verb not in by_verb:
         raise UsageError(
@@ -239,14 +240,14 @@ def find(noun: str, verb: str) -> RegisteredChange:
 
 
 def written_operation(noun: str, verb: str, arguments: Mapping[str, Any]) -> Operation | Unresolved:
-    """The operation for exactly the arguments that a file contains. Raises UsageError."""
+    """Return the operation for exactly the arguments that a file contains. Raises UsageError."""
     registered = find(noun, verb)
     registered.refuse_empty(arguments)
     return registered.operation(arguments)
 
 
 def changes() -> Iterator[RegisteredChange]:
-    """All changes, noun by noun."""
+    """Yield all changes, noun by noun."""
     for noun in nouns():
         yield from entries_of(noun, RegisteredChange).values()
 

@@ -16,7 +16,7 @@ from logctl.local.services import all_services
 
 
 def service_identity(session: Session, kind: ServiceKind) -> dict[str, str]:
-    """Raises Unreachable."""
+    """Return the fields that identify the session's service of this kind. Raises Unreachable."""
     service = service_of(session, kind)
     identity = {}
     with suppress(AccessDenied, OperationFailed):  # a proxy may forward only the paths of the service's resources

@@ -78,7 +78,7 @@ class Topic(NamedTuple):
 
     @property
     def replication_factor(self) -> int:
-        """The replicas of the first partition: what a topic was created with."""
+        """Return the number of replicas of the first partition."""
         return len(self.partitions[0].replicas) if self.partitions else 0
 
     @property
@@ -86,7 +86,7 @@ class Topic(NamedTuple):
         return uuid_text(self.topic_id)
 
     def state(self) -> dict[str, Any]:
-        """What a change's before and after are compared with."""
+        """Return the state that a change's `before` and `after` are compared with."""
         return {
             "id": self.id_text,
             "partitions": len(self.partitions),
@@ -109,15 +109,15 @@ class SnapshotRequest(NamedTuple):
 
     @property
     def needs_no_broker(self) -> bool:
-        """Are these machines, local processes and resources of services alone? Only a service gives the snapshot a
-        cluster id then."""
+        """Return whether the request names only machines, local processes and resources of services. Only a service
+        gives the snapshot a cluster id then."""
         kinds = [resource_kind(resource.kind) for resource in self.resources]
         without_broker = all(kind.service or not kind.needs_broker for kind in kinds)
         return bool(kinds) and without_broker and self == SnapshotRequest(resources=self.resources)
 
     @property
     def services(self) -> list[str]:
-        """The names of the HTTP services that hold the resources."""
+        """Return the names of the HTTP services that hold the resources."""
         return sorted({resource_kind(resource.kind).service for resource in self.resources} - {""})
 
 
@@ -159,7 +159,7 @@ class Snapshot(NamedTuple):
 
 
 def observe(session: Session, wants: SnapshotRequest) -> Snapshot:
-    """Everything that `wants` names, in as few requests as the cluster allows."""
+    """Read everything that `wants` names, in as few requests as the cluster allows."""
     if not wants.services:
         return _observe(session, wants)
     from logctl.admin.changes.service_identity import service_identity
@@ -211,8 +211,8 @@ def _settings_of(
 
 
 def topics_of(cluster: Cluster, metadata: Metadata) -> tuple[dict[str, Topic], dict[str, LogctlError]]:
-    """The topics of the cluster's last metadata, and why others could not be read. They are evaluated once.
-    A topic or partition that has not changed since the last evaluation is the same object."""
+    """Return the topics of the cluster's last metadata, and why others could not be read. They are evaluated once. A
+    topic or partition that has not changed since the last evaluation is the same object."""
     if "topics" not in cluster.derived:
         cluster.derived["topics"] = _topics_from(metadata, cluster.last_topics)
         cluster.last_topics = cluster.derived["topics"][0]
@@ -253,13 +253,13 @@ def _look_at(
 
 
 def topic_from(described: Any) -> Topic:
-    """A topic from a Metadata or DescribeTopicPartitions response."""
+    """Return a topic from a Metadata or DescribeTopicPartitions response."""
     partitions = sorted((_partition_from(entry) for entry in described.partitions), key=lambda entry: entry.number)
     return Topic(described.name, described.topic_id, is_internal(described), tuple(partitions))
 
 
 def _updated(before: Topic, described: Any) -> Topic:
-    """A topic from a Metadata response; comparing a partition costs a fraction of making it."""
+    """Return the topic of a Metadata response, reusing the unchanged partitions of `before` to save time."""
     entries = sorted(described.partitions, key=attrgetter("partition_index"))
     if (before.topic_id, before.internal, len(before.partitions)) != (
         described.topic_id,

@@ -45,7 +45,7 @@ class Remaining(NamedTuple):
 
 
 def state_of(snapshot: Snapshot, resource: Resource) -> State:
-    """The resource as the snapshot shows it; None when it does not exist."""
+    """Return the resource as the snapshot shows it; None when it does not exist."""
     if resource in snapshot.states:
         return snapshot.states[resource]
     settings = snapshot.settings.get(Entity(*resource))
@@ -56,8 +56,8 @@ def state_of(snapshot: Snapshot, resource: Resource) -> State:
 
 
 def agrees(seen: State, wanted: State, types: Types = MappingProxyType({})) -> bool:
-    """Is everything that `wanted` names so in `seen`? Nested dictionaries are compared in the same way, and settings by
-    what their values mean (`types`: as the snapshot has them). Of a secret it is only known whether there is one."""
+    """Return whether `seen` has every value that `wanted` names, also in nested mappings. Settings are compared by
+    meaning, using the snapshot's `types`. A hidden secret matches any value."""
     if seen is None and wanted is not None and wanted.keys() == {"offsets"}:
         seen = {"offsets": {}}  # before Apache Kafka 4.0 a group without members ends with its last offset
     if seen is None or wanted is None:
@@ -81,7 +81,7 @@ def _same(key: str, actual: Any, value: Any, types: Types) -> bool:
 
 
 def is_replaced(change: Change, seen: State) -> bool:
-    """Whether the topic that the change deletes is gone, and a new topic has its name."""
+    """Return whether the topic that the change deletes is gone, and a new topic has its name."""
     if change.resource.kind != "topic" or change.after is not None or seen is None:
         return False
     return bool((change.before or {}).get("id", seen["id"]) != seen["id"])
@@ -112,8 +112,8 @@ def _between(seen: State, before: State, after: State, types: Types) -> bool:
 
 
 def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
-    """How each change stands. Raises the failure of a resource that could not be looked at, and StalePlan, telling
-    what is seen and what was expected, when one is neither as it was nor as wanted."""
+    """Return the state of each change. Raises the error of a resource that could not be read, and StalePlan if a
+    resource has neither its old nor its wanted state."""
     states: dict[Resource, ChangeState] = {}
     moved = []
     for change in plan.changes:
@@ -128,8 +128,8 @@ def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
 
 
 def ended_meanwhile(plan: Plan, snapshot: Snapshot) -> dict[Resource, str]:
-    """The resources that the plan is to end and that have ended by themselves, each with a message. They do not make
-    the plan stale: the other resources are still to be ended."""
+    """Return the resources that the plan is to end and that have ended by themselves, each with a message. They do not
+    make the plan stale: the other resources are still to be ended."""
     return {
         resource: ended_sentence(resource)
         for resource, _, after in plan.changes
@@ -139,12 +139,12 @@ def ended_meanwhile(plan: Plan, snapshot: Snapshot) -> dict[Resource, str]:
 
 
 def ended_sentence(resource: Resource) -> str:
-    """Empty for a kind of resource that does not end by itself."""
+    """Return the message for a resource that has ended by itself, or '' if its kind never does."""
     return _ENDED_BY_ITSELF.get(resource.kind, "").format(name=resource.name)
 
 
 def stale(moved: Iterable[tuple[Change, State]], types: Types = MappingProxyType({})) -> StalePlan:
-    """The refusal for changes that no longer stand as they were seen, with both sides of each difference."""
+    """Return the error for resources that have changed since planning, with both sides of each difference."""
     sentences = [
         f"{change.resource} has changed since the plan was made: {_difference_text(change.before, seen, types)}"
         for change, seen in moved
@@ -170,7 +170,7 @@ def _shown(value: Any) -> str:
 
 
 def flat(state: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """Nested dictionaries as one, the keys joined by dots."""
+    """Flatten nested mappings, joining their keys with dots."""
     flattened: dict[str, Any] = {}
     for key, value in state.items():
         if isinstance(value, Mapping):
@@ -181,12 +181,12 @@ def flat(state: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
 
 
 def about(plan: Plan, step: Step) -> tuple[Resource, ...]:
-    """The resources that a step of the plan changes."""
+    """Return the resources that a step of the plan changes."""
     return step.about or tuple(change.resource for change in plan.changes)
 
 
 def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
-    """What is left to do of the plan, of which the steps `done` are known to be done. Raises as `standings`."""
+    """Return what is left to do of the plan, of which the steps `done` are known to be done. Raises as `standings`."""
     known = frozenset(done)
     states = standings(plan, snapshot)
 
@@ -209,7 +209,7 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
 
 
 def refuse_other_cluster(planned: str | None, connected: str | None, whose: str) -> None:
-    """Raises UsageError when a plan was made for another cluster than the one that answers."""
+    """Raise UsageError when a plan was made for another cluster than the one that answers."""
     if planned is not None and connected is not None and planned != connected:
         raise UsageError(
             f"{whose} was made for cluster {planned}, but the connected cluster is {connected}",

@@ -14,7 +14,8 @@ TOTAL_LIMITS: Final = ("retention.ms", "retention.bytes")
 
 
 def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
-    """Leaves out each total limit that would fall, with a warning, and each step that then changes nothing."""
+    """Return the undo without the edits that lower a total retention limit, and with a warning for each. Steps that
+    then change nothing are dropped."""
     changes = {change.resource: change for change in undo.changes}
     steps, warnings = [], list(undo.warnings)
     for step in undo.steps:
@@ -44,7 +45,7 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
 
 
 def _step_of(step: Step, change: Change) -> Step:
-    """With the sentence and the risk of the remaining edits."""
+    """Return the step with the sentence and the risk of the remaining edits."""
     sentence = "; ".join(_effects(change))
     return step._replace(sentence=sentence, risk=min(step.risk, Risk.DISRUPTIVE))
 

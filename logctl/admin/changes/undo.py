@@ -34,8 +34,8 @@ class TakeBack(NamedTuple):
         return self.record.plan().wants
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        """Raises StalePlan when something is neither as it was nor as the plan left it, and OperationFailed when
-        nothing that was done can be undone, UsageError on another cluster."""
+        """Plan the undo. Raises StalePlan if a resource has changed since the plan, OperationFailed if no completed
+        step is reversible, and UsageError on another cluster."""
         plan = self.record.plan()
         plan = plan._replace(changes=tuple(map(_restorable, plan.changes)))
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
@@ -76,7 +76,8 @@ class TakeBack(NamedTuple):
         return begun | {resource for resource, standing in states.items() if standing is not ChangeState.OPEN}
 
     def _refuse_made_again(self, plan: Plan, snapshot: Snapshot) -> None:
-        """Something that had an id when it was verified and has another one now only looks like what the plan left."""
+        """Raise StalePlan if a resource has another id than when the plan was verified: the resource was created
+        again."""
         moved = []
         for change in plan.changes:
             seen, left = state_of(snapshot, change.resource), self.record.verified.get(change.resource)
@@ -95,14 +96,14 @@ def _restorable(change: Change) -> Change:
 
 
 def _may_have_effect(step: Step, record: StepRecord) -> bool:
-    """Whether the step may have changed something. The steps of some kinds can take effect and still fail."""
+    """Return whether the step may have changed something. The steps of some kinds can take effect and still fail."""
     if record.state == FAILED:
         return resource_kind(step.action.partition(".")[0]).applies_despite_failure and step.undo is not None
     return record.state != "not begun"
 
 
 def has_undo(plan: Plan) -> bool:
-    """Whether anything that the plan does can be taken back, as far as the plan itself shows."""
+    """Return whether anything that the plan does can be taken back, as far as the plan itself shows."""
     return len(irreversible_steps(plan)) < len(plan.steps)
 
 
@@ -119,19 +120,19 @@ _RESTORABLE: Final = ("config.change", "tier.configure")
 
 
 def _nodes_gone(steps: Iterable[Step]) -> set[int]:
-    """The nodes that the steps have taken out of the cluster for good."""
+    """Return the nodes that the steps have taken out of the cluster for good."""
     return {int(step.arguments["node_id"]) for step in steps if step.action in _LEAVING}
 
 
 def _nodes_needed(undo: Undo) -> set[int]:
-    """The nodes that have to be there for the undo: to get a vote, or replicas."""
+    """Return the nodes that have to be there for the undo: to get a vote, or replicas."""
     if undo.action == "replicas.move":
         return {broker for _, _, brokers in undo.arguments["partitions"] for broker in brokers}
     return {int(undo.arguments["node_id"])} if undo.action == "voter.add" else set()
 
 
 def _undo_obstacle(step: Step, gone: set[int]) -> str:
-    """Why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
+    """Return why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
     if step.undo is None:
         return "this step of the plan is irreversible"
     if missing := sorted(gone & _nodes_needed(step.undo)):
@@ -166,7 +167,7 @@ def _turned_round(change: Change, seen: State, record: JournalledPlan) -> Change
 
 
 def _only(seen: Mapping[str, Any], named: Mapping[str, Any]) -> dict[str, Any]:
-    """Of what is seen, only what `named` names."""
+    """Return the part of `seen` whose keys are in `named`."""
     return {
         key: _only(seen.get(key) or {}, value) if isinstance(value, Mapping) else seen.get(key)
         for key, value in named.items()

@@ -32,7 +32,7 @@ def observe_groups(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def group_states(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    """Each group's state; one that does not exist is in neither part of the answer."""
+    """Read the state of each group. A group that does not exist has neither a state nor a failure."""
     coordinators = Coordinators(cluster)
     described = describe(coordinators, dict.fromkeys(names), deadline)
     failures = dict(described.failures)
@@ -63,8 +63,8 @@ def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
 
 
 def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> dict[Any, Any]:
-    """Arguments: `group`, its `type`, and `offsets`: [[topic, partition, offset or null], ...]; `remove_members`: see
-    `live_reset`. Kafka cannot rehearse it."""
+    """Set a group's offsets, and delete those that are None. For `remove_members`, see `live_reset.py`. Kafka has no
+    dry run for these requests."""
     cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}
@@ -87,7 +87,7 @@ def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> 
 
 
 def delete(session: Session, arguments: GroupArguments, dry: bool) -> dict[Any, Any]:
-    """Arguments: `group`. Kafka cannot rehearse it."""
+    """Delete the group. Kafka has no dry run for this request."""
     if dry:
         return {}
     group = arguments["group"]

@@ -19,14 +19,14 @@ class ChosenGroups(NamedTuple):
     every: bool = False
 
     def check(self) -> None:
-        """Raises UsageError."""
+        """Raise UsageError if no group is selected, or --all-groups is combined with another selection."""
         if self.every and (self.names or self.patterns):
             raise UsageError("--all-groups cannot be combined with names or --matching")
         if not (self.every or self.names or self.patterns):
             raise UsageError("no group was named", "name a group, or give --matching PATTERN or --all-groups")
 
     def find(self, session: Session, *, if_exists: bool = False) -> tuple[str, ...]:
-        """The names of the groups. Raises OperationFailed when nothing is selected, and for a name that does not
+        """Return the names of the groups. Raises OperationFailed when nothing is selected, and for a name that does not
         exist but looks like a pattern: a reset is not to create a group of that name."""
         if not (self.every or self.patterns or any(map(is_pattern, self.names))):
             return self.names
@@ -53,10 +53,9 @@ class DeleteChosen(NamedTuple):
     if_exists: bool = False
 
     def check(self) -> None:
-        """Raises UsageError."""
         self.chosen.check()
 
     def resolve(self, session: Session) -> DeleteGroups:
-        """Raises as `ChosenGroups.find`."""
+        """Look up the selected groups, and return their deletion. Raises as `ChosenGroups.find`."""
         names = self.chosen.find(session, if_exists=self.if_exists)
         return DeleteGroups(names, self.if_exists).resolve(session)

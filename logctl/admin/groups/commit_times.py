@@ -51,7 +51,8 @@ class CommitTimes:
         return {}
 
     def _due(self, groups: Iterable[str]) -> list[int]:
-        """While the number of partitions is unknown, all groups count as in partition 0."""
+        """Return the groups' partitions of the offsets topic that are due to be read. While the number of partitions is
+        unknown, all groups count as in partition 0."""
         now_s = self._clock()
         numbers = dict.fromkeys(partition_for(group, self._partition_count or 1) for group in groups)
         due = (number for number in numbers if self._next_read_s.get(number, now_s) <= now_s)
@@ -110,7 +111,8 @@ def group_activity(
 
 
 def _add_activity(activity: GroupActivity, records: Iterable[Record], groups: Collection[str]) -> None:
-    """Every key of the topic begins with its type and the group's name."""
+    """Add the groups' commits and membership changes in these records to `activity`. Every key of the topic begins with
+    its type and the group's name."""
     for record in records:
         if record.key is None or record.value is None:
             continue

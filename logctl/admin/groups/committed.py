@@ -10,18 +10,18 @@ from logctl.client.positions import TopicPartition
 
 
 def key(place: TopicPartition) -> str:
-    """How a state names a partition: 'orders-0'."""
+    """Return a partition's key in a group's state: 'orders-0'."""
     return f"{place[0]}-{place[1]}"
 
 
 def place(name: str) -> TopicPartition:
-    """The partition that a state names so."""
+    """Parse a partition's key in a group's state."""
     topic, _, number = name.rpartition("-")
     return topic, int(number)
 
 
 def offsets_by_key(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, int]:
-    """`topics`: the group's part of `positions_of`."""
+    """Return the group's offsets by partition key. `topics`: the group's part of `positions_of`."""
     offsets = {
         key((topic, entry.partition_index)): entry.start_offset if group.kind == SHARE else entry.committed_offset
         for topic, entries in topics.items()

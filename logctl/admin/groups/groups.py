@@ -38,7 +38,7 @@ class GroupSelection(NamedTuple):
 
     @property
     def only_names(self) -> bool:
-        """Nothing but names that must exist: the cluster need not be asked which groups it has."""
+        """Return whether the selection has only exact names, so that the groups need not be listed."""
         return bool(self.names) and not (self.states or self.kinds or any(map(may_be_pattern, self.names)))
 
 
@@ -54,8 +54,8 @@ class FoundGroups(NamedTuple):
 
 
 def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
-    """The groups selected. Brokers and coordinators whose groups are missing are named among the failures. Raises when
-    no broker answers."""
+    """Return the groups selected. Brokers and coordinators whose groups are missing are named among the failures.
+    Raises when no broker answers."""
     leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
     listing = served_groups(cluster, selection, deadline)
     failed = [broker for broker in cluster.brokers if f"broker {broker}" in listing.failures]
@@ -65,8 +65,8 @@ def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline)
 
 
 def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
-    """The groups selected, of every broker; a broker that does not answer is named among the failures. Raises when none
-    does."""
+    """Return the groups selected, of every broker; a broker that does not answer is named among the failures. Raises
+    when none does."""
     pending = set(cluster.refresh(deadline).brokers)
     groups: dict[str, GroupOverview] = {}
     failures: dict[str, LogctlError] = {}
@@ -96,7 +96,8 @@ def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadlin
 
 
 def group_names(cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
-    """The groups that can be suggested for a name that does not exist; those of a broker that fails are left out."""
+    """Return the groups that can be suggested for a name that does not exist; those of a broker that fails are left
+    out."""
     return tuple(group.name for group in served_groups(cluster, GroupSelection(), deadline).groups)
 
 
@@ -111,7 +112,7 @@ def _silent(missing: Mapping[int, LogctlError]) -> dict[str, LogctlError]:
 
 
 def describe_groups(coordinators: Coordinators, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
-    """The groups selected, with their members; all groups of every type when none is named.
+    """Return the groups selected, with their members; all groups of every type when none is named.
 
     Raises OperationFailed, with near names, when none of those named exists.
     """
@@ -127,8 +128,8 @@ def describe_groups(coordinators: Coordinators, selection: GroupSelection, deadl
 def meant(
     coordinators: Coordinators, selection: GroupSelection, deadline: Deadline
 ) -> tuple[dict[str, GroupOverview | None], dict[str, LogctlError]]:
-    """The names to ask about, each as it was listed, or None for a name that must exist and was not looked for. The
-    cluster is asked for its groups only when a pattern, a state, a type or nothing was given."""
+    """Return the names to ask about, each as it was listed, or None for a name that must exist and was not looked for.
+    The cluster is asked for its groups only when a pattern, a state, a type or nothing was given."""
     exact = [name for name in selection.names if not is_pattern(name)]
     if selection.only_names:
         return dict.fromkeys(exact), {}
@@ -168,7 +169,7 @@ class UnknownGroup(OperationFailed):
 
 
 def unknown_group(name: str, existing: Mapping[str, GroupOverview] | Iterable[str]) -> LogctlError:
-    """The refusal for a group that does not exist, with names that look alike."""
+    """Return the refusal for a group that does not exist, with names that look alike."""
     listed = existing.get(name) if isinstance(existing, Mapping) else None
     if listed is not None:
         return OperationFailed(f"group {name} is of type {listed.kind}, which logctl cannot describe on this cluster")

@@ -87,7 +87,7 @@ class PartitionLag(NamedTuple):
 
     @property
     def aged_offset(self) -> int:
-        """The offset from which the first record gives the time lag."""
+        """Return the offset from which the first record gives the time lag."""
         return max(self.committed or 0, self.start or 0, self.front_until or 0)
 
     @property
@@ -96,26 +96,26 @@ class PartitionLag(NamedTuple):
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """The members that are assigned the partition."""
+        """Return the members that are assigned the partition."""
         return self.sharers or ((self.member,) if self.member else ())
 
     @property
     def holder(self) -> Member | None:
-        """The member that holds the record at the front of the window."""
+        """Return the member that holds the record at the front of the window."""
         member_id = self.window and self.window.front_member_id
         return next((member for member in self.members if member.member_id == member_id), None)
 
     @property
     def waiting(self) -> int | None:
-        """The unfinished records that no member holds; None without a window."""
+        """Count the unfinished records that no member holds; None without a window."""
         if self.window is None or self.lag is None:
             return None
         return max(0, self.lag - self.window.acquired - self.window.archiving)
 
     @property
     def lost(self) -> int:
-        """The records that were deleted before the group had read them. A share group may have finished records behind
-        its start offset, so only the lag that the log cannot hold counts."""
+        """Count the records that were deleted before the group had read them. A share group may have finished records
+        behind its start offset, so only the lag that the log cannot hold counts."""
         if self.committed is None or self.start is None:
             return 0
         deleted = self.start - self.committed
@@ -125,7 +125,8 @@ class PartitionLag(NamedTuple):
 
     @property
     def held_back(self) -> int:
-        """Unread records behind an open transaction: only consumers that read uncommitted ones get them now."""
+        """Count the unread records behind an open transaction: only consumers that read uncommitted ones get them
+        now."""
         if self.end == self.log_end or self.reported is not None:
             return 0
         if self.committed is None or self.end is None or self.log_end is None:
@@ -150,13 +151,13 @@ class GroupLag(NamedTuple):
 
     @property
     def total(self) -> int | None:
-        """The sum of what is known; None when nothing is."""
+        """Return the sum of the known lags, or None if no lag is known."""
         known = [lag for lag in (entry.lag for entry in self.partitions) if lag is not None]
         return sum(known) if known else None
 
     @property
     def repartition_lag(self) -> int | None:
-        """The lag in the repartition topics of a described streams group."""
+        """Return the lag in the repartition topics of a described streams group."""
         if not (topics := repartition_topics(self.group)):
             return None
         return self._replace(partitions=tuple(entry for entry in self.partitions if entry.topic in topics)).total
@@ -180,11 +181,11 @@ def lag_of_groups(
     topics: Collection[str] | None = None,
     keeps_all: bool = False,
 ) -> FoundGroups:
-    """The lag of the groups selected; `groups` of the answer are GroupLag.
+    """Return a GroupLag for each selected group.
 
-    `times`: look into the records of lagging partitions; None: when these are few. `topics`: only the groups that read
-    these, with their partitions in these; with `keeps_all` the other groups too, without partitions. Raises
-    OperationFailed, with near names, when none of the groups named exists.
+    `times`: whether to fetch records for the time lag; None does so if few partitions lag. `topics` limits the result
+    to these topics and the groups that read them; with `keeps_all` the other groups stay, without partitions. Raises
+    OperationFailed, with similar names, if none of the named groups exists.
     """
     coordinators = Coordinators(cluster)
     groups, failures = _groups(coordinators, selection, deadline)
@@ -237,7 +238,7 @@ def _groups(
 def describe_listed(
     coordinators: Coordinators, wanted: Mapping[str, GroupOverview | None], deadline: Deadline
 ) -> GroupDescriptions:
-    """As `describe`, without a request for the groups that are listed as empty: they have no members."""
+    """Describe the groups, without a request for those that are listed as empty."""
     empty = {name: listed for name, listed in wanted.items() if listed is not None and _is_empty(listed)}
     described = describe(coordinators, {name: wanted[name] for name in wanted if name not in empty}, deadline)
     for name, listed in empty.items():
@@ -290,8 +291,8 @@ def positions_of(
     deadline: Deadline,
     learnt: _Learnt | None = None,
 ) -> dict[str, Entries]:
-    """By group and topic, the wire's entries: commits, or start offsets of share groups. What could not be determined
-    of a group or of its topics joins the failures."""
+    """Fetch the committed offsets, or a share group's start offsets, as response entries by group and topic. Errors are
+    added to `failures`."""
     cluster = coordinators.cluster
     shares = [name for name, group in groups.items() if group.kind == SHARE]
     others = [name for name, group in groups.items() if group.kind != SHARE]
@@ -332,7 +333,7 @@ class _Learnt:
         self._take(self._cluster.refresh(self._deadline, (), sorted(ids)))
 
     def _take(self, metadata: Metadata) -> None:
-        """A topic without access is a failure; one that does not exist has no end, and that is no failure."""
+        """Remember the topics' names, and record a failure for each topic to which access is denied."""
         for topic in metadata.topics:
             if topic.name:
                 self._names.add(topic.name)
@@ -342,7 +343,7 @@ class _Learnt:
 
 
 def _named(cluster: Cluster, by_group: Mapping[str, Any], learnt: _Learnt) -> dict[str, Entries]:
-    """Topics that are reported by their identifiers get their names; deleted ones are left out."""
+    """Return each group's committed offsets by topic name, resolving topic ids. Deleted topics are left out."""
     ids = {topic.topic_id for topics in by_group.values() for topic in topics if not topic.name}
     known = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
     if learnt.partitions is None and not ids.issubset(known):
@@ -437,8 +438,8 @@ def share_lag(group: Group, topics: Entries, report: ShareReport, ends: Edges) -
 
 
 def _share_row(topic: str, entry: Any, edge: _Edge, sharers: tuple[Member, ...], report: ShareReport) -> PartitionLag:
-    """The leader's window goes before the stored state, which changes only with an acknowledgement. But only the
-    stored state shows that unfinished records were deleted."""
+    """Return a share group's lag in one partition. The leader's window goes before the stored state, which changes only
+    with an acknowledgement. But only the stored state shows that unfinished records were deleted."""
     number = entry.partition_index
     start, end, log_end = edge.of(number)
     begins = entry.start_offset if entry.start_offset >= 0 else None
@@ -480,8 +481,8 @@ class OldestUnread(NamedTuple):
 def look_into(
     cluster: Cluster, lags: list[GroupLag], times: bool | None, failures: dict[str, LogctlError], deadline: Deadline
 ) -> list[GroupLag]:
-    """The same with the age of what is unread, where `times` asks for it. What could not be read joins the failures
-    when it was asked for, and is left unknown when it was not."""
+    """Return the lags with the timestamp of each oldest unread record. `times` is as in `lag_of_groups`. Errors are
+    added to `failures` only if `times` is True."""
     ends = _unread_ends(lags, None if times else FEW) if times is not False else {}
     if not ends:
         return lags
@@ -500,8 +501,8 @@ def oldest_unread(
     *,
     single_rounds: int = 0,
 ) -> dict[Position, OldestUnread]:
-    """The first record between each position and its end. What cannot be read is left out, and joins the failures.
-    `single_rounds`: as for `glance`, in total."""
+    """Return the first record between each position and its end. What cannot be read is left out, and joins the
+    failures. `single_rounds`: as for `glance`, in total."""
     from logctl.admin.records.sample import Span, glance
 
     first_records: dict[Position, OldestUnread] = {}
@@ -525,7 +526,7 @@ def oldest_unread(
 def _without_markers(
     cluster: Cluster, lags: list[GroupLag], markers: MarkerFilter, deadline: Deadline
 ) -> list[GroupLag]:
-    """The same without the lag that consists of transaction markers and aborted records."""
+    """Return the lags without the lag that consists only of transaction markers and aborted records."""
     ends = {
         (entry.topic, entry.partition, entry.aged_offset): entry.end
         for group in lags
@@ -542,7 +543,7 @@ def _without_markers(
 
 
 def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
-    """The same with the transactions that readers wait for, unless these are very many."""
+    """Return the lags with the open transactions that hold records back, unless very many partitions are affected."""
     places = {(entry.topic, entry.partition) for group in lags for entry in group.partitions if entry.held_back}
     if not places or len(places) > FEW:
         return lags
@@ -561,8 +562,8 @@ def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadlin
 
 
 def _unread_ends(lags: Iterable[GroupLag], at_most: int | None) -> dict[Position, int]:
-    """What to look at, once for groups that stand at the same place; nothing at all when that is more than `at_most`
-    partitions."""
+    """Return the end offset for each distinct position that lags, or nothing if there are more than `at_most`
+    positions."""
     ends: dict[Position, int] = {}
     for group in lags:
         for entry in group.partitions:
@@ -578,7 +579,7 @@ def _unread_ends(lags: Iterable[GroupLag], at_most: int | None) -> dict[Position
 def _first_of_each(
     spans: Mapping[tuple[str, int, int], Span],
 ) -> tuple[dict[TopicPartition, Span], dict[tuple[str, int, int], Span]]:
-    """A Fetch names a partition once: those that several groups read at different places are asked about in turns."""
+    """Split the spans into one span for each partition and the rest, because a Fetch can name a partition only once."""
     wave: dict[TopicPartition, Span] = {}
     left: dict[tuple[str, int, int], Span] = {}
     for (topic, number, begin), span in spans.items():

@@ -47,11 +47,11 @@ class Alerts(NamedTuple):
 
     @property
     def needs_samples(self) -> bool:
-        """Whether --fail-on covers a verdict that a single sample cannot give."""
+        """Return whether --fail-on covers a verdict that a single sample cannot give."""
         return self.fail_on not in (None, FailOn.ANY, FailOn.STOPPED, FailOn.NOT_READY)
 
     def holds(self, group: Mapping[str, Any]) -> bool:
-        """Whether the group is within the limits. A group with an unknown value is not. Blocked records count as
+        """Return whether the group is within the limits. A group with an unknown value is not. Blocked records count as
         lag, and their transaction's age as its time."""
         lag, time_lag_ms = group["total_lag"], group["time_lag_ms"]
         if group["blocked_ms"] is not None:
@@ -61,7 +61,7 @@ class Alerts(NamedTuple):
         return _within(self.lag, lag) and _within(self.time_lag, time_lag_ms)
 
     def fails(self, groups: Iterable[Mapping[str, Any]]) -> bool:
-        """Whether a group has the verdict of --fail-on, or a worse verdict."""
+        """Return whether a group has the verdict of --fail-on, or a worse verdict."""
         from logctl.admin.groups.lag_verdict import SEVERITY
 
         if self.fail_on is None:
@@ -71,12 +71,12 @@ class Alerts(NamedTuple):
 
 
 def alerts(lag: str | None, time_lag: str | None, fail_on: FailOn | None) -> Alerts:
-    """Raises UsageError."""
+    """Parse the values of --lag, --time-lag and --fail-on. Raises UsageError."""
     return Alerts(_limit("--lag", lag, _count), _limit("--time-lag", time_lag, _milliseconds), fail_on)
 
 
 def worst_first(group: Mapping[str, Any]) -> tuple[int, float]:
-    """A sort key: the worst verdict first, and the largest lag first among equals."""
+    """Return a sort key: the worst verdict first, and the largest lag first among equals."""
     from logctl.admin.groups.lag_verdict import SEVERITY
 
     return -SEVERITY[group["diagnosis"]], -(group["total_lag"] or 0)

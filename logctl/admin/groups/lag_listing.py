@@ -105,7 +105,8 @@ class LaggingGroup(TypedDict):
 
 
 def catch_up_text(item: Mapping[str, Any]) -> str:
-    """Of a group or a partition: '2 min', 'never', 'never (+48/s)'. Earlier recordings lack the newer fields."""
+    """Format the catch-up time of a group or a partition: '2 min', 'never', 'never (+48/s)'. Earlier recordings lack
+    the newer fields."""
     if not item.get("never_catches_up"):
         return duration_text(item["catch_up_ms"])
     growth = item.get("lag_rate") or 0
@@ -193,7 +194,7 @@ SUMMARY: Final = (
 
 
 def items_of(lags: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool) -> Iterator[LaggingGroup]:
-    """One by one, each shown before the next is made; what was found goes away meanwhile."""
+    """Yield the item of each group, and remove the group from `lags` to free its memory."""
     lags.groups.reverse()
     while lags.groups:
         yield group_item(monitor.judge(lags.groups.pop()), now_ms, summary)
@@ -245,7 +246,7 @@ def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) ->
 
 
 def _all_ages(partitions: tuple[PartitionLag, ...]) -> bool:
-    """The largest age is known only when that of every lagging partition is."""
+    """Return whether every lagging partition has a known time lag."""
     return all(not entry.lag or entry.oldest_ms is not None for entry in partitions)
 
 

@@ -41,8 +41,8 @@ class LagMonitor:
     def look(
         self, cluster: Cluster, deadline: Deadline, times: bool | None = None, *, commit_times: bool = False
     ) -> FoundGroups:
-        """The groups as they are now. `times`: as `lag_of_groups` has it. `commit_times`: learn the commit intervals
-        in the first look too."""
+        """Sample the lag of the groups, add the sample to the window, and return the sample. `times`: as
+        `lag_of_groups` has it. `commit_times`: learn the commit intervals in the first look too."""
         lags = lag_of_groups(cluster, self._wanted, deadline, times=times, markers=self._markers, topics=self._topics)
         lags = with_whole_topics(cluster, lags, deadline, self._topics)
         self._window.add(self._clock(), lags.groups)
@@ -59,5 +59,5 @@ class LagMonitor:
             self._window.commit_intervals_s.update(self._commit_times.intervals_s(cluster, behind, deadline))
 
     def judge(self, group: GroupLag) -> JudgedGroup:
-        """The verdicts on a group of the last look."""
+        """Return the verdicts on a group of the last look."""
         return self._window.judge(group)

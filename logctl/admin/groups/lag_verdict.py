@@ -119,12 +119,12 @@ class LagVerdict(NamedTuple):
 
     @property
     def is_overdue(self) -> bool:
-        """The position has stood longer than its commits explain; the verdict 'stalled' takes longer."""
+        """Return whether the position has stood longer than its commits explain; the verdict 'stalled' takes longer."""
         return self.commit_interval_s is not None and self.still_s >= 1.5 * max(self.commit_interval_s, _USUAL_GAP_S)
 
     @property
     def lag_rate(self) -> float | None:
-        """Records a second by which the lag grows; negative while it shrinks."""
+        """Return the records a second by which the lag grows; negative while it shrinks."""
         return None if self.commit_rate is None or self.produce_rate is None else self.produce_rate - self.commit_rate
 
 
@@ -142,7 +142,8 @@ def patience_for(commit_interval_s: float | None) -> float:
 
 
 def judge(window: Sequence[LagSample], known: LagFacts, patience_s: float | None = None) -> LagVerdict:
-    """The verdict on one partition; `window` holds at least one look, the oldest first. `patience_s`: if given."""
+    """Return the verdict on one partition. `window` holds at least one sample, the oldest first. `patience_s` replaces
+    the default time after which the partition counts as stalled."""
     last = window[-1]
     if last.committed is None or last.end is None:
         return _unknown(last.committed, last.end, known)
@@ -205,7 +206,7 @@ def _unknown(committed: int | None, end: int | None, known: LagFacts) -> LagVerd
 
 
 def judge_once(committed: int | None, end: int | None, known: LagFacts) -> LagVerdict:
-    """The verdict from a single look."""
+    """Return the verdict from a single look."""
     if committed is None or end is None:
         return _unknown(committed, end, known)
     lag = max(0, end - committed) if known.lag is None else known.lag
@@ -216,7 +217,8 @@ def judge_once(committed: int | None, end: int | None, known: LagFacts) -> LagVe
 
 @lru_cache(maxsize=4096)
 def _once(lag: int, read: bool, unsubscribed: bool) -> LagVerdict:
-    """Only the lag and whether a member reads matter here, so many partitions share a verdict."""
+    """Return the verdict from a single sample. Only the lag and whether a member reads matter here, so many partitions
+    share a verdict."""
     word, reason = _word(_Whole([_Point(0.0, 0, lag, lag, lag)]), LagFacts(read, unsubscribed=unsubscribed), lag)
     return LagVerdict(word, reason, never=word in _UNREAD)
 
@@ -315,7 +317,7 @@ def _is_within_commits(lag: int, produce_rate: float | None, interval_s: float) 
 
 
 def _since_rewind(points: Sequence[_Point]) -> Sequence[_Point]:
-    """The looks since the position or the end last went back."""
+    """Return the looks since the position or the end last went back."""
     for number in range(len(points) - 1, 0, -1):
         if points[number].committed < points[number - 1].committed or points[number].end < points[number - 1].end:
             return points[number:]
@@ -323,12 +325,12 @@ def _since_rewind(points: Sequence[_Point]) -> Sequence[_Point]:
 
 
 def _is_self_assigned(points: _Whole) -> bool:
-    """Whether the position keeps moving forward, as it does under a consumer that is no member."""
+    """Return whether the position keeps moving forward, as it does under a consumer that is no member."""
     return len(_Whole(_since_rewind(points)).moves) >= 2 and _still_s(points) < _too_long_s(points)
 
 
 def _still_s(points: _Whole) -> float:
-    """For how long the position has been where it is with records unread, as far as the window shows."""
+    """Return how long the committed offset has stood still with records unread, as far as the window shows."""
     since = last = points[-1]
     for point in reversed(points):
         if point.committed != last.committed or not point.lag:
@@ -342,8 +344,8 @@ def _gaps_s(points: _Whole) -> list[float]:
 
 
 def _rhythm_s(points: _Whole) -> float:
-    """How often the group commits, as a rule. Where every look sees another position it is at least as often as that,
-    and what consumers do by default is likelier."""
+    """Estimate the group's usual commit interval. If every sample has a new offset, the estimate is at most the
+    consumers' default interval."""
     gaps = _gaps_s(points)
     if not gaps:
         return min(points.interval_s or _USUAL_GAP_S, MAX_PATIENCE_S / 2)
@@ -356,7 +358,8 @@ def _between_s(points: _Whole) -> float:
 
 
 def _too_long_s(points: _Whole) -> float:
-    """Looks see a move late by up to the time between them, so a gap shorter than two of these is not known."""
+    """Return how long the committed offset may stand still before it counts as stalled. Looks see a move late by up to
+    the time between them, so a gap shorter than two of these is not known."""
     gaps = _gaps_s(points)
     if not gaps:
         return patience_for(points.interval_s) if points.patience_s is None else points.patience_s
@@ -364,7 +367,8 @@ def _too_long_s(points: _Whole) -> float:
 
 
 def _rates(points: _Whole) -> _Rates:
-    """Commits come in steps, so their rate is taken from one commit to another where the window shows two."""
+    """Return the commit rate and the produce rate. Commits come in steps, so their rate is taken from one commit to
+    another where the window shows two."""
     steady, last, rhythm_s = _since_rewind(points), points[-1], _rhythm_s(points)
     first = _latest_before(steady, last.at_s - max(RECENT_S, rhythm_s))
     if last.at_s <= first.at_s:
@@ -397,8 +401,9 @@ def _seconds(span_s: float) -> str:
 
 
 def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int | None]) -> LagVerdict:
-    """The worst of its partitions, named, and how many share it. Rates are summed. The catch-up is the latest, and
-    there is none while a partition never catches up, or lags without a verdict.
+    """Return a group's verdict: that of its worst partition, with the number of partitions that share the verdict.
+    Rates are summed. The catch-up is the latest, and there is none while a partition never catches up, or lags without
+    a verdict.
 
     `partitions`: a name and a verdict for each, beside their `lags`.
     """

@@ -102,7 +102,7 @@ class Window:
         return self.commit_intervals_s.get(group, self._sampled_intervals_s.get(group))
 
     def _make_room(self, past: deque[_Kept], at_s: float, interval_s: float | None) -> None:
-        """The oldest look stays until the others span the patience, however rapid the looks are."""
+        """Drop old samples. The oldest sample stays until the others span the patience."""
         is_blocked = bool(past and past[-1].held_back)
         span_s = self._patience_s or max(patience_for(interval_s), PATIENCE_S if is_blocked else 0.0)
         while len(past) >= self._looks and at_s - past[1].at_s >= span_s:
@@ -113,7 +113,7 @@ class Window:
             past.extend(thinned)
 
     def judge(self, group: GroupLag) -> JudgedGroup:
-        """The verdicts on a group of the look that was added last."""
+        """Return the verdicts on a group of the look that was added last."""
         if group.group.kind == SHARE:
             return _judged_share(group, self._shares.judge(group))
         if is_unready(group.group):
@@ -139,7 +139,8 @@ class Window:
     def _judge_one(
         self, known: Known, recent: Known, number: int, entry: PartitionLag, circumstances: LagFacts
     ) -> LagVerdict:
-        """Most partitions of most clusters are read to their end: of these only a recent and the last look matter."""
+        """Return the verdict on one partition. A partition without lag usually needs only a recent sample and the last
+        sample."""
         if entry.held_back:
             looks = _looks(known, number) or [LagSample(0.0, entry.committed, entry.end, entry.held_back)]
             return judge(looks, circumstances, self._patience_s)
@@ -166,7 +167,7 @@ def _judged_share(group: GroupLag, verdicts: tuple[LagVerdict, ...]) -> JudgedGr
 
 
 def _judged_unready(group: GroupLag) -> JudgedGroup:
-    """No member of such a streams group has a task, whatever the lag is."""
+    """Return the verdict 'not-ready' for a streams group without tasks, whatever its lag."""
     details = "; ".join(status.detail for status in group.statuses) or "the coordinator refuses the topology's topics"
     verdict = LagVerdict("not-ready", f"no tasks are assigned: {details}")
     partitions = tuple(verdict._replace(never=bool(entry.lag)) for entry in group.partitions)
@@ -192,8 +193,9 @@ class LagEvidence:
         return facts._replace(transaction=str(entry.waits_for), transaction_age_s=(entry.waits_for.age_ms or 0) / 1000)
 
     def _may_be_owned(self, topic: str) -> bool:
-        """A member may own any partition if its assignment cannot be decoded, or is being replaced in a rebalance.
-        Between the rounds of a cooperative rebalance, a classic group is Stable while partitions have no owner."""
+        """Return whether a member may own a partition of the topic that has no visible owner. A member may own any
+        partition if its assignment cannot be decoded, or is being replaced in a rebalance. Between the rounds of a
+        cooperative rebalance, a classic group is Stable while partitions have no owner."""
         return self._is_assignment_unknown or topic in self._classic_subscriptions
 
     @cached_property
@@ -211,7 +213,8 @@ class LagEvidence:
 
 
 def _at_final_offsets(past: Iterable[_Kept], group: GroupLag) -> Iterator[_Kept]:
-    """The looks without the earlier offsets, whose moves would pass for the commits of a consumer that is no member."""
+    """Yield the looks without the earlier offsets, whose moves would pass for the commits of a consumer that is no
+    member."""
     final = {(entry.topic, entry.partition): entry.committed for entry in group.partitions}
     for kept in past:
         pairs = zip(kept.places, kept.committed, strict=True)
@@ -219,7 +222,7 @@ def _at_final_offsets(past: Iterable[_Kept], group: GroupLag) -> Iterator[_Kept]
 
 
 def _with_held_back(verdict: LagVerdict, partitions: Iterable[PartitionLag]) -> LagVerdict:
-    """The same, with a reason that names the open transaction behind which records wait."""
+    """Return the verdict with a reason that names the open transaction that holds records back."""
     held = [entry for entry in partitions if entry.held_back]
     if not held or verdict.word == "blocked":
         return verdict
@@ -238,7 +241,7 @@ Known = list[tuple[_Kept, Sequence[int]]]
 
 
 def _known(past: Sequence[_Kept], places: tuple[TopicPartition, ...]) -> Known:
-    """Each look with where in it the places of the last look are found; -1 where they are not."""
+    """Pair each sample with the index of each of `places` in that sample, or -1 if the sample lacks the partition."""
     numbers = range(len(places))
     indexed: Known = []
     for kept in past:

@@ -39,7 +39,8 @@ Offsets = Mapping[TopicPartition, int]
 def reset_live_group(
     coordinators: Coordinators, name: str, before: Mapping[str, int], wanted: Offsets, deadline: Deadline
 ) -> ExplainedOutcomes:
-    """`before`: the offsets at the time of the plan. Raises OperationFailed if the group never stays empty."""
+    """Remove the group's members and commit the wanted offsets, retrying while members rejoin. `before`: the offsets at
+    the time of the plan. Raises OperationFailed if the group never stays empty."""
     code = errors.UNKNOWN_MEMBER_ID
     for _ in range(_ATTEMPTS):
         group = _described(coordinators, name, deadline)
@@ -68,7 +69,7 @@ def _described(coordinators: Coordinators, name: str, deadline: Deadline) -> Gro
 def _due(
     coordinators: Coordinators, group: Group, before: Mapping[str, int], wanted: Offsets, deadline: Deadline
 ) -> Offsets:
-    """The wanted offsets, without the moves forward that the group has made by itself."""
+    """Return the wanted offsets, without the moves forward that the group has made by itself."""
     failures: dict[str, LogctlError] = {}
     positions = positions_of(coordinators, {group.name: group}, failures, deadline)
     if group.name not in positions:
@@ -78,7 +79,8 @@ def _due(
 
 
 def _outcomes(name: str, wanted: Offsets, committed: Offsets) -> ExplainedOutcomes:
-    """The coordinator's answer is the verification: consumers that rejoin commit later offsets at once."""
+    """Return the outcome of a reset, marked as verified. The coordinator's answer is the verification: consumers that
+    rejoin commit later offsets at once."""
     resource = Resource("group", name)
     outcomes = ExplainedOutcomes([resource])
     outcomes.seen[resource] = {"offsets": {key(at): offset for at, offset in committed.items()}}

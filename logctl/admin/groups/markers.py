@@ -39,8 +39,8 @@ class MarkerFilter:
         self._topic_ids: dict[str, bytes] = {}
 
     def without_records(self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline) -> list[Position]:
-        """The positions that have no record for a read_committed consumer before their end. A position that cannot be
-        fetched in time is left out."""
+        """Return the positions that have no record for a read_committed consumer before their end. A position that
+        cannot be fetched in time is left out."""
         self._forget(cluster, ends)
         now_s, patience = self._clock(), deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
         self._plain_until_s = {topic: until_s for topic, until_s in self._plain_until_s.items() if until_s > now_s}
@@ -65,7 +65,7 @@ class MarkerFilter:
         self._topic_ids = dict(cluster.topic_ids)
 
     def _unresolved(self, ends: Mapping[Position, int], topics: set[str]) -> list[Position]:
-        """Smallest lag first."""
+        """Return the positions in these topics that still need a fetch, the smallest lag first."""
         if not topics:
             return []
         positions = (
@@ -80,7 +80,8 @@ class MarkerFilter:
     def _fetch(
         self, cluster: Cluster, positions: list[Position], ends: Mapping[Position, int], deadline: Deadline
     ) -> None:
-        """A Fetch names a partition once, so the positions of several groups in one partition take turns."""
+        """Fetch at each position, and remember whether a record follows. A Fetch names a partition once, so the
+        positions of several groups in one partition take turns."""
         while positions and not deadline.expired:
             from logctl.admin.records.sample import Span, glance
 

@@ -38,7 +38,7 @@ def member_resource(member_id: str, group: str) -> Resource:
 
 
 def members_of(cluster: Cluster, group: str, deadline: Deadline) -> tuple[Member, ...] | None:
-    """The members of a group; None when it does not exist. Raises what kept it from being described."""
+    """Return the members of a group; None when it does not exist. Raises what kept it from being described."""
     described = describe(Coordinators(cluster), {group: None}, deadline)
     for failure in described.failures.values():
         raise failure
@@ -46,7 +46,7 @@ def members_of(cluster: Cluster, group: str, deadline: Deadline) -> tuple[Member
 
 
 def observe_members(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Each member's state; one that is not in its group is in neither part of the answer."""
+    """Read the state of each member. A member that has left has neither a state nor a failure."""
     groups = dict.fromkeys(name.partition(_OF_GROUP)[2] for name in names)
     described = describe(Coordinators(session.cluster), groups, session.deadline)
     states: dict[str, State] = {
@@ -78,7 +78,7 @@ class RemoveMembers(NamedTuple):
     present: tuple[Member, ...] = ()
 
     def check(self) -> None:
-        """Raises UsageError."""
+        """Raise UsageError if no member is named."""
         if self.named is not None and not self.named:
             raise UsageError(
                 "no group member was named for removal",
@@ -86,7 +86,8 @@ class RemoveMembers(NamedTuple):
             )
 
     def resolve(self, session: Session) -> RemoveMembers:
-        """The same, with the group's members. Raises OperationFailed when the group does not exist."""
+        """Return the operation with the group's current members. Raises OperationFailed when the group does not
+        exist."""
         present = members_of(session.cluster, self.group, session.deadline)
         if present is None:
             raise unknown_group(self.group, ())
@@ -134,7 +135,7 @@ def _is_called(member: Member, name: str) -> bool:
 
 
 def remove(session: Session, arguments: RemoveMemberArguments, dry: bool) -> dict[Any, Any]:
-    """Arguments: `group`, and the `member` with its `instance` and `type`. Kafka cannot rehearse it."""
+    """Remove a member from its group. Kafka has no dry run for this request."""
     if dry:
         return {}
     group, member = arguments["group"], arguments["member"]

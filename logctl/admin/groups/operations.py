@@ -42,7 +42,7 @@ def group_resource(name: str) -> Resource:
 
 
 def state_of_group(snapshot: Snapshot, name: str) -> State:
-    """The group as it was observed; None when it does not exist. Raises what kept it from being observed."""
+    """Return the group as it was observed; None when it does not exist. Raises what kept it from being observed."""
     snapshot.raise_failure(name)
     return snapshot.states.get(group_resource(name))
 
@@ -52,7 +52,7 @@ def is_live(state: State) -> bool:
 
 
 def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
-    """The refusal for a group that has members."""
+    """Return the refusal for a group that has members."""
     members = list(dict.fromkeys(state["members"]))
     shown = listed(members, 5)
     suffix = f"; its members: {shown}" if shown else ""
@@ -63,12 +63,12 @@ def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
 
 
 def positions(state: State) -> dict[TopicPartition, int]:
-    """The offsets of a state, by place."""
+    """Return the offsets of a state, by place."""
     return {} if state is None else {place(name): offset for name, offset in state["offsets"].items()}
 
 
 def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sentence: str) -> tuple[Change, Step]:
-    """The change and the step that put a group at `offsets`, with its undo."""
+    """Return the change and the step that put a group at `offsets`, with its undo."""
     resource = group_resource(group)
     current = positions(state)
     kind = None if state is None else state["type"]
@@ -101,7 +101,7 @@ def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, in
 
 
 def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> str:
-    """'orders:0 5 -> 0 (-5), orders:1 no offset -> 0', the first few of them."""
+    """Format the first few offset changes: 'orders:0 5 -> 0 (-5), orders:1 no offset -> 0'."""
     parts = []
     for at, offset in offsets.items():
         if at in current:
@@ -125,13 +125,13 @@ class CloneOffsets(NamedTuple):
     patterns: tuple[str, ...] = ()
 
     def check(self) -> None:
-        """Raises UsageError."""
+        """Raise UsageError if a topic name is a pattern, or the source and the target are the same group."""
         refuse_patterns(self.topics, "--topics-matching")
         if self.source == self.target:
             raise UsageError("cannot copy committed offsets: the source group and the target group are the same")
 
     def resolve(self, session: Session) -> CloneOffsets:
-        """The same, with the names that can be suggested."""
+        """Return the operation with the names of the existing groups, for suggestions."""
         return self._replace(existing=group_names(session.cluster, session.deadline))
 
     def wants(self) -> SnapshotRequest:
@@ -186,10 +186,10 @@ class DeleteOffsets(NamedTuple):
     existing: tuple[str, ...] = ()
 
     def check(self) -> None:
-        """Any scope is allowed."""
+        """Accept any scope."""
 
     def resolve(self, session: Session) -> DeleteOffsets:
-        """The same, with the names that can be suggested."""
+        """Return the operation with the names of the existing groups, for suggestions."""
         return self._replace(existing=group_names(session.cluster, session.deadline))
 
     def wants(self) -> SnapshotRequest:
@@ -269,10 +269,10 @@ class DeleteGroups(NamedTuple):
     existing: tuple[str, ...] = ()
 
     def check(self) -> None:
-        """Any name may be deleted."""
+        """Accept any group name."""
 
     def resolve(self, session: Session) -> DeleteGroups:
-        """The same, with the names that can be suggested."""
+        """Return the operation with the names of the existing groups, for suggestions."""
         return self._replace(existing=group_names(session.cluster, session.deadline))
 
     def wants(self) -> SnapshotRequest:

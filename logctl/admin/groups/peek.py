@@ -67,8 +67,8 @@ def peek(
 
 
 def records_between(cluster: Cluster, spans: Iterable[tuple[TopicPartition, int, int]], deadline: Deadline) -> int:
-    """The records from each first offset up to the second. A single short span is read, because transaction markers
-    and compaction gaps are no records; otherwise offsets are counted."""
+    """Count the records from each first offset up to the second. A single short span is read, because transaction
+    markers and compaction gaps are no records; otherwise offsets are counted."""
     filled = [(place, begin, end) for place, begin, end in spans if begin < end]
     count = sum(end - begin for _, begin, end in filled)
     if len(filled) != 1 or count > MOST:
@@ -95,7 +95,8 @@ def _unread(entry: PartitionLag, count: int) -> Span:
 
 
 def _before(entry: PartitionLag, count: int) -> Span:
-    """Offsets have gaps, where transactions ended and where compaction took records: begin a little earlier."""
+    """Return the span of the records before the committed offset. The span begins early, because transaction markers
+    and compaction leave gaps."""
     assert entry.committed is not None
     start = entry.start or 0
     begin = max(start, entry.committed - 2 * count - 2) if count else entry.committed

@@ -119,7 +119,7 @@ def _text(data: bytes | None) -> str | None:
 
 
 def _glance(text: str | None) -> str | None:
-    """The beginning of a text that may be long: enough for a table."""
+    """Shorten a text to fit a table cell."""
     return text if text is None or len(text) <= _CELL else f"{text[: _CELL - 1]}…"
 
 

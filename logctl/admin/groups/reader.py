@@ -107,7 +107,8 @@ class GroupReader:
             self._on_assigned(set(partitions), deadline)
 
     def _wait_for_partitions(self, deadline: Deadline) -> None:
-        """Others may have to give up some first. Raises OperationFailed when none comes."""
+        """Wait until the group assigns a partition, which other members may have to release first. Raises
+        OperationFailed on a timeout."""
         first = deadline.at_most(_FIRST_PARTITIONS_S)
         while not self._member.assignment and not first.expired:
             first.pause(0.2)

@@ -65,7 +65,7 @@ class ResetTarget(NamedTuple):
 
 
 def parse_iso_duration_ms(text: str) -> int:
-    """'P1DT2H', 'PT30M', 'PT1.5S' in milliseconds. Raises UsageError."""
+    """Parse a duration such as 'P1DT2H', 'PT30M' or 'PT1.5S' into milliseconds. Raises UsageError."""
     match = _DURATION.fullmatch(text.strip())
     if match is None or not any(match.group(number) for number in range(2, 6)):
         raise UsageError(f"{text!r} is not an ISO 8601 duration", "write P1D, PT2H, PT30M or P1DT2H30M")
@@ -75,7 +75,7 @@ def parse_iso_duration_ms(text: str) -> int:
 
 
 def parse_scope(words: Iterable[str]) -> tuple[tuple[str, tuple[int, ...] | None], ...]:
-    """['orders', 'payments:0,1'] as topics with their partitions, None for all. Raises UsageError."""
+    """Parse ['orders', 'payments:0,1'] as topics with their partitions, None for all. Raises UsageError."""
     scope: list[tuple[str, tuple[int, ...] | None]] = []
     for word in words:
         topic, colon, rest = word.partition(":")
@@ -104,7 +104,7 @@ class ResetGroups(NamedTuple):
     pending: frozenset[tuple[str, TopicPartition]] = frozenset()
 
     def check(self) -> None:
-        """Raises UsageError."""
+        """Raise UsageError if there is no group to reset."""
         if not self.names:
             raise UsageError("there is no group to reset: no group was named or matched")
 
@@ -147,7 +147,8 @@ class ResetGroups(NamedTuple):
         )  # fmt: skip
 
     def wanted(self, name: str, state: State) -> tuple[dict[TopicPartition, int], list[str]]:
-        """Where a group shall be, in every partition meant, moved or not, and what was not possible as asked."""
+        """Return the group's target offset in every selected partition, and warnings where the request cannot be
+        met."""
         current = positions(state)
         offsets: dict[TopicPartition, int] = {}
         doubts: list[str] = []
@@ -214,7 +215,8 @@ class ResetGroups(NamedTuple):
 
 
 def with_removal(change: Change, step: Step, state: Mapping[str, Any]) -> tuple[Change, Step]:
-    """Members come and go, so the group's state does not make the plan stale."""
+    """Return the change and the step of a reset that first removes the members. Members come and go, so the group's
+    state does not make the plan stale."""
     offsets = (change.before or {})["offsets"]
     members = f"remove {counted(len(state['members']), 'member')} and " if state["members"] else ""
     arguments = {**step.arguments, "remove_members": True, "before": offsets}
@@ -282,7 +284,7 @@ class UnknownPartition(UsageError):
 def _partitions(
     cluster: Cluster, topics: Iterable[tuple[str, tuple[int, ...] | None]], deadline: Deadline
 ) -> Iterable[TopicPartition]:
-    """Every partition meant, each once. `:0,1` of topics that a group never read counts too."""
+    """Return every partition meant, each once. `:0,1` of topics that a group never read counts too."""
     wanted = list(topics)
     seen = cluster.refresh(deadline, [name for name, _ in wanted]).topics
     counts = {topic.name: len(topic.partitions) for topic in seen}

@@ -26,7 +26,7 @@ Positions = Mapping[str, Mapping[TopicPartition, int]]
 
 
 def write_positions(positions: Positions) -> str:
-    """The file's text, in the order of `positions`; groups are named when there are several."""
+    """Return the file's text, in the order of `positions`; groups are named when there are several."""
     several = len(positions) > 1
     lines = []
     for group, offsets in positions.items():
@@ -44,8 +44,8 @@ def _quoted(text: str) -> str:
 
 
 def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, dict[TopicPartition, int]]:
-    """The offsets of `groups` in the file. Rows without a group are the only group's, and rows of other groups are left
-    out. Raises UsageError that names the line and the field."""
+    """Return the offsets of `groups` in the file. Rows without a group are the only group's, and rows of other groups
+    are left out. Raises UsageError that names the line and the field."""
     wanted = list(groups)
     positions: dict[str, dict[TopicPartition, int]] = {}
     for number, row in _rows(text, source):
@@ -67,8 +67,9 @@ def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, d
 
 
 def _rows(text: str, source: str) -> Iterator[tuple[int, list[str]]]:
-    """The rows with the numbers of their lines, as a spreadsheet means them: between commas, semicolons or tabs, texts
-    that look like formulas marked, perhaps with empty cells at the end. With titles, the cells are found by these."""
+    """Yield the rows with the numbers of their lines, as a spreadsheet means them: between commas, semicolons or tabs,
+    texts that look like formulas marked, perhaps with empty cells at the end. With titles, the cells are found by
+    these."""
     columns: list[int] | None = None
     if text.count("\n") > VALUES_MAX:
         raise too_many_values(source)
@@ -97,7 +98,7 @@ def _rows(text: str, source: str) -> Iterator[tuple[int, list[str]]]:
 
 
 def _delimiter(lines: list[str]) -> str:
-    """What stands between the cells: spreadsheets write semicolons where a comma is the decimal sign."""
+    """Detect the CSV delimiter. Spreadsheets write semicolons where the comma is the decimal sign."""
     first = next((line for line in lines if line.strip()), "")[: csv.field_size_limit()]
     if first.startswith("sep="):
         return first[4:5].strip('"') or ","
@@ -105,7 +106,8 @@ def _delimiter(lines: list[str]) -> str:
 
 
 def _columns(titles: list[str], where: str) -> list[int]:
-    """Where the cells of a row stand under the titles. `group lag -o csv` calls the offset `committed`."""
+    """Return the indexes of the columns for group, topic, partition and offset. `group lag -o csv` calls the offset
+    `committed`."""
     offset = "offset" if "offset" in titles else "committed"
     if offset not in titles:
         hint = f"add a column `offset` to the offsets file, whose columns are now: {', '.join(titles)}"

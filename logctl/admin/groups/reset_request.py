@@ -41,7 +41,7 @@ class ResetRequest(NamedTuple):
     remove_members: bool = False
 
     def check(self) -> None:
-        """Raises UsageError."""
+        """Raise UsageError for an invalid selection of groups, or for options that exclude each other."""
         self.chosen.check()
         if self.remove_members and (self.wait or self.chosen.every):
             raise UsageError("--remove-members cannot be combined with --wait or --all-groups")
@@ -76,7 +76,7 @@ def read_offsets_file(path: str, names: tuple[str, ...]) -> dict[str, dict[Topic
 
 
 def one_target(targets: Sequence[ResetTarget | None]) -> ResetTarget:
-    """The one that is given. Raises UsageError for none and for several."""
+    """Return the only target that is given. Raises UsageError for none and for several."""
     given = [target for target in targets if target is not None]
     if len(given) != 1:
         raise UsageError(
@@ -89,7 +89,8 @@ def one_target(targets: Sequence[ResetTarget | None]) -> ResetTarget:
 
 
 def moment(time_text: str | None, ago: str | None) -> list[ResetTarget | None]:
-    """The targets of --to-datetime and --by-duration; the latter takes ISO 8601, or what every other duration takes."""
+    """Return the targets of --to-datetime and --by-duration; the latter takes ISO 8601, or what every other duration
+    takes."""
     targets = [None if time_text is None else ResetTarget(ResetTo.TIME, parse_time_ms(time_text)), None]
     if ago is not None:
         iso = ago.strip().lstrip("-").upper().startswith("P")
@@ -101,7 +102,8 @@ def moment(time_text: str | None, ago: str | None) -> list[ResetTarget | None]:
 def topics_of(
     topics: Sequence[str], all_topics: bool, *, from_file: bool = False
 ) -> tuple[tuple[str, tuple[int, ...] | None], ...] | None:
-    """Topics with some of their partitions; None for all that the groups have positions in. Raises UsageError."""
+    """Return the selected topics with some of their partitions; None for all that the groups have positions in. Raises
+    UsageError."""
     if topics and all_topics:
         raise UsageError("--topic and --all-topics exclude each other")
     if not (topics or all_topics or from_file):
@@ -110,7 +112,7 @@ def topics_of(
 
 
 def positions_text(reset: ResetGroups, session: Session) -> str:
-    """Where each group would be, moved or not, as the CSV that --from-file reads."""
+    """Format each group's target offsets as the CSV that --from-file reads."""
     from logctl.admin.groups.reset_files import write_positions
 
     reset.check()

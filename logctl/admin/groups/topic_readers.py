@@ -27,7 +27,8 @@ class FoundReaders(NamedTuple):
 
 
 def topic_readers(cluster: Cluster, deadline: Deadline) -> FoundReaders:
-    """Among the groups that the user may describe; active groups first. Raises when no broker answers."""
+    """Return the groups that read each topic, active groups first, as far as the user may describe them. Raises when no
+    broker answers."""
     coordinators = Coordinators(cluster)
     described = describe_groups(coordinators, GroupSelection(), deadline)
     groups, failures = {group.name: group for group in described.groups}, dict(described.failures)

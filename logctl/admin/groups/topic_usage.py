@@ -116,13 +116,15 @@ def _readers(
 
 
 def _is_at_end(entry: PartitionLag) -> bool:
-    """The stored start offset of a share group may lie before records that are finished."""
+    """Return whether the group has read the whole partition. The stored start offset of a share group may lie before
+    records that are finished."""
     return entry.lag == 0 and (entry.is_shared or entry.committed == entry.end) and not entry.held_back
 
 
 def hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
-    """Without `describe` on the cluster, brokers silently list only the groups that the user may describe. A name that
-    no ACL can have in mind shows whether that is every group."""
+    """Return a failure if the user may not describe all groups. Without `describe` on the cluster, brokers silently
+    list only the groups that the user may describe. A name that no ACL can have in mind shows whether that is every
+    group."""
     with suppress(LogctlError):
         if cluster_operations(cluster, deadline) & _DESCRIBE_BIT:
             return {}

@@ -61,7 +61,7 @@ class AlterTopic(NamedTuple):
         return parts
 
     def _change(self, plans: list[Plan]) -> tuple[Change, ...]:
-        """One change of one topic, whatever it is made of: it is looked at as a whole afterwards."""
+        """Merge the plans' changes into one change of the topic, which is verified as a whole."""
         if not plans:
             return ()
         changes = [change for plan in plans for change in plan.changes]

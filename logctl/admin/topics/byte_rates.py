@@ -77,7 +77,8 @@ class WriteMeter:
         return self.rates
 
     def _sums(self, sample: LogSample) -> ByteRates:
-        """A topic needs the rate of each partition that has a leader. A broker needs one: new topics do not hide it."""
+        """Sum the partitions' rates by topic and by broker. A topic needs the rate of each partition that has a leader;
+        for a broker, one known rate is enough."""
         by_topic: dict[str, float] = {}
         by_broker = dict.fromkeys(sample.log_dirs.keys() - {place[0] for place, _ in self._sizes.values()}, 0.0)
         for name, topic in sample.topics.items():

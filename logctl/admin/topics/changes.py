@@ -66,7 +66,7 @@ class CombinedOperation(NamedTuple):
     operations: tuple[Operation, ...]
 
     def check(self) -> None:
-        """Raises what the first of them raises."""
+        """Check the arguments of each operation, and raise the first error."""
         for operation in self.operations:
             operation.check()
 
@@ -88,7 +88,7 @@ class CombinedOperation(NamedTuple):
 
 
 def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
-    """Everything that each of them wants."""
+    """Return the union of the requests."""
     every = any(request.topics is None for request in wants)
     return SnapshotRequest(
         None if every else tuple(dict.fromkeys(name for request in wants for name in request.topics or ())),
@@ -210,7 +210,7 @@ class CreateTopic(NamedTuple):
 
 
 def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
-    """The action of a CreateTopic's step. `dry`: the broker validates only."""
+    """Create the topic of a CreateTopic step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
     counts = -1 if partitions is None else partitions, -1 if factor is None else factor
     creation = TopicCreation(name, *counts, arguments["configs"], arguments["assignment"])
@@ -312,7 +312,7 @@ class AddPartitions(NamedTuple):
 
 
 def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: bool) -> dict[Any, Any]:
-    """The action of an AddPartitions' step. `dry`: the broker validates only."""
+    """Add the partitions of an AddPartitions step. `dry`: the broker validates only."""
     name, assignment = arguments["name"], arguments["assignment"]
     totals = {name: arguments["total"]}
     failures = create_partitions(session.cluster, totals, session.deadline, assignment=assignment, validate_only=dry)
@@ -333,7 +333,8 @@ class DeleteTopics(NamedTuple):
     patterns: tuple[str, ...] = ()
 
     def check(self) -> None:
-        """Any name may be deleted, even one that could not be created today. Raises UsageError."""
+        """Check that topics are selected. Any name may be deleted, even one that could not be created today. Raises
+        UsageError."""
         TopicSelection(regex=self.regex).check()
         if not (self.names or self.patterns) and self.regex is None:
             raise UsageError("no topic was named", "name the topics to delete, or give --matching PATTERN")
@@ -401,7 +402,7 @@ def _deletion(topic: Topic) -> Step:
 
 
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
-    """The action of one step of DeleteTopics. Kafka cannot rehearse it."""
+    """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline
     name = arguments["name"]
     if name == METADATA_TOPIC:
@@ -429,7 +430,7 @@ def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict
 
 
 def _offline_holders(cluster: Cluster, name: str, deadline: Deadline) -> list[int]:
-    """The brokers that have a replica of the topic and are down."""
+    """Return the brokers that have a replica of the topic and are down."""
     metadata = cluster.refresh(deadline, [name])
     partitions = [partition for topic in metadata.topics for partition in topic.partitions]
     return sorted({broker for partition in partitions for broker in partition.replica_nodes} - metadata.brokers.keys())

@@ -73,7 +73,7 @@ class OpenTrigger(NamedTuple):
 
 
 def open_triggers(cluster_id: str | None) -> dict[str, OpenTrigger]:
-    """By topic, from the journal of this machine."""
+    """Return the triggers that have not restored their settings, by topic, from this machine's journal."""
     triggers: dict[str, OpenTrigger] = {}
     for record in read_history(Journal()).records:
         for number, step in enumerate(record.document.get("steps", ())):
@@ -88,7 +88,7 @@ def open_triggers(cluster_id: str | None) -> dict[str, OpenTrigger]:
 
 
 def operator_settings(now: TopicSettings, trigger: OpenTrigger | None) -> dict[str, str | None]:
-    """The settings that a trigger changes, without the temporary values of an open one."""
+    """Return the settings that a trigger changes, without the temporary values of an open one."""
     return {
         name: trigger.before.get(name) if trigger and now.get(name) == temporary else now.get(name)
         for name, temporary in TEMPORARY.items()
@@ -96,7 +96,7 @@ def operator_settings(now: TopicSettings, trigger: OpenTrigger | None) -> dict[s
 
 
 def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -> None:
-    """Raises Declined while another process triggers one of the topics."""
+    """Raise Declined while another process triggers one of the topics."""
     for topic in topics:
         if topic in triggers and triggers[topic].pid is not None:
             hint = "wait for the running `logctl compact trigger` to finish; it restores the topic's settings"
@@ -110,7 +110,7 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
 
 
 def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) -> Outcomes | RunningAction:
-    """The action that sets the temporary values, waits for the cleaner, and restores the settings."""
+    """Set the temporary values, wait for the log cleaner, and restore the settings."""
     before = arguments["before"]
     if dry:
         checked = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), True)
@@ -155,7 +155,7 @@ def _trigger(
 
 
 def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> tuple[str, LogctlError | None]:
-    """The reason, and an error if records remain that compaction should remove."""
+    """Return why the topic did not shrink, and an error if records remain that compaction should remove."""
     if sample is None:
         unread = "logctl could not read records to check for repeated keys"
         return f"{unread}; the topic may be compacted already, and {_NOT_CLEANED}", None
@@ -171,7 +171,7 @@ def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> t
 
 
 def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
-    """How long the cleaner rests when nothing is due."""
+    """Return how long the cleaner rests when nothing is due."""
     broker = Entity("broker", str(min(cluster.brokers)))
     values = {config.name: config.value for config in describe_settings(cluster, broker, deadline, (_BACKOFF,))}
     return int(values.get(_BACKOFF) or 15_000) / 1000
@@ -199,14 +199,14 @@ class LogSizes:
         return any(name == topic for name, _ in self.shrunk)
 
     def sentence(self, topic: str, why_not_smaller: str) -> str:
-        """The result of a trigger for the operator."""
+        """Return the result of a trigger for the operator."""
         effect = self._effect(topic)
         if effect and not self.has_shrunk(topic):
             effect = f"the topic did not shrink ({effect}): {why_not_smaller}"
         return triggered(topic, effect or "the brokers do not report the topic's size")
 
     def nothing_removed(self, topic: str, reason: str, hint: str) -> OperationFailed:
-        """The failure of a trigger that left records which compaction should remove."""
+        """Return the failure of a trigger that left records which compaction should remove."""
         effect = self._effect(topic) or "size not reported"
         return OperationFailed(f"topic {topic} did not shrink ({effect}): {reason}", hint)
 
@@ -274,7 +274,7 @@ def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str,
 
 
 def restore(session: Session, arguments: RestoreSettingsArguments, dry: bool) -> Outcomes:
-    """The action of `compact restore`."""
+    """Restore the settings that a `compact restore` step names."""
     outcomes = {} if dry else _restore(session, arguments["before"])
     return {Resource("topic", topic): error for topic, error in outcomes.items()}
 
@@ -287,7 +287,7 @@ class RestoreCleaning(NamedTuple):
     def check(self) -> None: ...
 
     def resolve(self, session: Session) -> CloseTriggers:
-        """Raises Declined for a named topic whose trigger still runs."""
+        """Find the open triggers of the topics. Raises Declined for a named topic whose trigger still runs."""
         triggers = open_triggers(session.cluster.refresh(session.deadline).cluster_id)
         refuse_running(triggers, self.topics)
         for pattern in filter(may_be_pattern, self.topics):

@@ -41,7 +41,7 @@ def definition_of(topic: Topic, moving: Moves | None = None) -> Definition:
 
 
 def read_definition(cluster: Cluster, name: str, deadline: Deadline) -> Definition:
-    """The definition of a topic of this cluster. Raises OperationFailed, with near names, when there is none."""
+    """Return the definition of a topic of this cluster. Raises OperationFailed, with near names, when there is none."""
     described = describe_topics(cluster, TopicSelection((name,)), deadline)
     for failure in described.failures.values():
         raise failure

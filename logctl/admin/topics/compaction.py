@@ -94,8 +94,9 @@ class CompactionStatus(NamedTuple):
 
 
 def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> CompactionStatus:
-    """Of the replicas of these topics, or of every compacted one when none is named. Raises OperationFailed for a topic
-    that does not exist, or is not compacted. A shell pattern selects among the compacted topics."""
+    """Return the compaction state of the replicas of these topics, or of all compacted topics if none is named. Raises
+    OperationFailed for a topic that does not exist, or is not compacted. A shell pattern selects among the compacted
+    topics."""
     if topics and not (topics := _selected(cluster, topics, deadline)):
         return CompactionStatus([], {}, is_exact=True)
     names = _existing(cluster, topics, deadline)
@@ -141,7 +142,7 @@ def _existing(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> li
 def _compacted(
     cluster: Cluster, names: Iterable[str], deadline: Deadline
 ) -> tuple[dict[str, dict[str, Config]], dict[str, LogctlError]]:
-    """The settings of the topics that are compacted, by topic and name."""
+    """Return the settings of the topics that are compacted, by topic and name."""
     wanted = (_POLICY, *TEMPORARY)
     described = describe_each(cluster, [Entity("topic", name) for name in names], deadline, wanted)
     each = {entity.name: {config.name: config for config in configs} for entity, configs in described.answers.items()}
@@ -220,12 +221,13 @@ class CompactNow(NamedTuple):
     waits: bool = False
 
     def check(self) -> None:
-        """Raises UsageError."""
+        """Raise UsageError for a negative partition number."""
         if any(number < 0 for number in self.partitions):
             raise UsageError("a partition number must be 0 or more")
 
     def resolve(self, session: Session) -> Operation:
-        """Raises OperationFailed for a topic or partition that does not exist, or is not compacted."""
+        """Look up the partitions to compact, and the settings of their topics. Raises OperationFailed for a topic or
+        partition that does not exist, or is not compacted."""
         cluster, deadline = session.cluster, session.deadline
         names = _existing(cluster, self.topics, deadline)
         compacted, failures = _compacted(cluster, names, deadline)
@@ -256,7 +258,7 @@ class CompactNow(NamedTuple):
 
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """What is set on each topic itself of the settings that decide about its cleaning."""
+    """Read each topic's overrides of the settings that control compaction."""
     described = describe_each(
         session.cluster, [Entity("topic", name) for name in names], session.deadline, (_POLICY, *TEMPORARY)
     )
@@ -268,7 +270,7 @@ def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStat
 
 
 def _own(config: Config | None) -> str | None:
-    """What is set on the topic itself."""
+    """Return the value if it is set on the topic itself, and otherwise None."""
     return config.value if config is not None and config.is_set else None
 
 
@@ -318,7 +320,7 @@ class TriggerCompaction(NamedTuple):
 
 
 def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | RunningAction:
-    """The action for nodes of logctl: every broker that holds a replica is asked."""
+    """Ask every logctl node that holds a replica to compact the step's partitions."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]
     return {} if dry else _trigger(session.cluster, places, bool(arguments["waits"]), session.deadline)
 
@@ -364,7 +366,8 @@ def _still_running(topic: str, sizes: LogSizes) -> str:
 
 
 def _explain(topic: str, leaders: Sequence[CompactedReplica], sizes: LogSizes, outcomes: ExplainedOutcomes) -> None:
-    """Note the sizes. A topic fails if it did not shrink because its records may not be compacted yet."""
+    """Add the topic's sizes to the outcomes. A topic fails if it did not shrink because its records may not be
+    compacted yet."""
     resource = compaction_of(topic)
     held = [replica for replica in leaders if replica.held_by in _RELEASED_BY]
     if held and not sizes.has_shrunk(topic) and outcomes[resource] is None:

@@ -70,7 +70,7 @@ LISTED = Listing(
 
 
 def is_settled(view: View) -> bool:
-    """Whether nothing is being cleaned or about to be."""
+    """Return whether nothing is being cleaned or about to be."""
     return all(item["state"] in ("clean", "held", "dirty", "failed", "no leader") for item in view.items)
 
 

@@ -42,7 +42,7 @@ def partition_words(session: Session, words: Sequence[str]) -> tuple[str, ...]:
 
 
 def refuse_dashed(words: Sequence[str], meanings: Sequence[str]) -> None:
-    """Raises OperationFailed for the first word that would be read as a partition."""
+    """Raise OperationFailed for the first word that would be read as a partition."""
     for given, meant in zip(words, meanings, strict=True):
         if given != meant:
             topic, _, number = meant.partition(":")

@@ -175,7 +175,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
 
 
 def _share(offset: int, state: Mapping[str, Any]) -> int | None:
-    """The bytes that lie before the offset, if records are all alike."""
+    """Estimate the bytes before the offset, assuming records of equal size."""
     held = int(state["end"]) - int(state["start"])
     if state["size_bytes"] is None or held <= 0:
         return None
@@ -194,7 +194,8 @@ class TrimBefore(NamedTuple):
     def check(self) -> None: ...
 
     def resolve(self, session: Session) -> Trim:
-        """Raises OperationFailed, with near names, for a topic or partition that does not exist."""
+        """Look up the offset of the cut in each partition. Raises OperationFailed, with near names, for a topic or
+        partition that does not exist."""
         trim = trim_before(session.cluster, self.places, self.cut, session.deadline)
         return trim._replace(compacted=compacted_topics(session, self.places))
 
@@ -207,7 +208,7 @@ class TrimAsListed(NamedTuple):
     def check(self) -> None: ...
 
     def resolve(self, session: Session) -> Trim:
-        """Raises as `TrimBefore.resolve`."""
+        """Check that the partitions exist, and replace -1 with their end offsets. Raises as `TrimBefore.resolve`."""
         wanted: dict[str, tuple[int, ...] | None] = {}
         for topic, number in self.cuts:
             wanted[topic] = (*(wanted.get(topic) or ()), number)
@@ -219,8 +220,8 @@ class TrimAsListed(NamedTuple):
 
 
 def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadline) -> Trim:
-    """The trim that `cut` means in these partitions. Raises OperationFailed, with near names, for a topic or partition
-    that does not exist."""
+    """Return the trim that `cut` means in these partitions. Raises OperationFailed, with near names, for a topic or
+    partition that does not exist."""
     from logctl.client.time_search import offsets_at_time, resolve
 
     places = _places(cluster, wanted, deadline)
@@ -255,7 +256,7 @@ def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[TopicP
 
 
 def cut_of(offset: int | None, before: str | None) -> Position:
-    """Where --before-offset or --before cut; with neither, at the end. Raises UsageError."""
+    """Return the position that --before-offset or --before names, or the end if neither is given. Raises UsageError."""
     if offset is not None:
         if offset < 0:
             raise UsageError(
@@ -276,7 +277,7 @@ _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0, "offset": 42
 
 
 def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
-    """The offsets in a file as kafka-delete-records takes it: {"partitions": [{"topic", "partition", "offset"}],
+    """Parse the offsets in a file as kafka-delete-records takes it: {"partitions": [{"topic", "partition", "offset"}],
     "version": 1}; -1 for the end. Raises UsageError that names the file and the line or the entry."""
     document, entries = read_partition_file(text, path, _FORM)
     if document.get("version", 1) != 1:
@@ -288,7 +289,7 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
 
 
 def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Each log ('orders:3') as {"start", "end", "size_bytes"}; the size None if it is not reported."""
+    """Read each log ('orders:3') as {"start", "end", "size_bytes"}; the size None if it is not reported."""
     cluster, deadline = session.cluster, session.deadline
     places = [parse_place(name) for name in names]
     topics = cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics
@@ -306,7 +307,7 @@ def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def _unreadable(described: Iterable[Any], places: Iterable[TopicPartition]) -> dict[str, LogctlError]:
-    """Partitions without a leader, without waiting for one."""
+    """Return an error for each partition that has no leader, or whose topic cannot be described."""
     failures: dict[str, LogctlError] = {}
     topics = {topic.name: topic for topic in described}
     for place in places:
@@ -320,7 +321,7 @@ def _unreadable(described: Iterable[Any], places: Iterable[TopicPartition]) -> d
 
 
 def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
-    """Of the whole logs, with their remote parts."""
+    """Return the size of each log, including its remote part."""
     try:
         sizes = leader_sizes(cluster, places, deadline)
         tiered = remote_parts(cluster, {topic for topic, _ in sizes}, deadline) if sizes else {}
@@ -334,7 +335,7 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 
 
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
-    """The action of a Trim's step. Kafka cannot rehearse the deletion itself."""
+    """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
     topic, own = arguments["cuts"][0][0], arguments.get("own_settings")
     if dry:

@@ -20,8 +20,8 @@ _LARGE_FREE_BYTES: Final = 10 << 30
 
 
 def spare_bytes(log_dir: BrokerLogDir, data_bytes: int) -> int:
-    """How much data the volume can take in addition to `data_bytes`, and still have ample room; negative if the volume
-    has no ample room now."""
+    """Return how much data the volume can take in addition to `data_bytes`, and still have ample room; negative if the
+    volume has no ample room now."""
     if log_dir.total_bytes is None or log_dir.usable_bytes is None:
         return -1
     floor_bytes = max(_MIN_FREE_BYTES, min(log_dir.total_bytes * _MIN_FREE_PERCENT // 100, _LARGE_FREE_BYTES))
@@ -30,7 +30,7 @@ def spare_bytes(log_dir: BrokerLogDir, data_bytes: int) -> int:
 
 
 def has_ample_room(log_dir: BrokerLogDir, by_broker: Mapping[int, Iterable[BrokerLogDir]], full_share: float) -> bool:
-    """Whether a volume above `full_share` is no fault; never with a stricter threshold than the default. The protocol
-    has no volume id, so the replicas on all volumes of the same size count as the volume's data."""
+    """Return whether a volume above `full_share` is no fault; never with a stricter threshold than the default. The
+    protocol has no volume id, so the replicas on all volumes of the same size count as the volume's data."""
     alike = [other for others in by_broker.values() for other in others if other.total_bytes == log_dir.total_bytes]
     return full_share >= FULL_SHARE and spare_bytes(log_dir, sum(other.size_bytes for other in alike)) >= 0

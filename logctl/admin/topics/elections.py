@@ -99,7 +99,7 @@ class Elect(NamedTuple):
         )
 
     def _chosen(self, snapshot: Snapshot) -> dict[TopicPartition, Partition]:
-        """The partitions meant. Raises OperationFailed for one that does not exist."""
+        """Return the selected partitions. Raises OperationFailed if a named partition does not exist."""
         if self.places is None:
             return {
                 (topic.name, partition.number): partition
@@ -120,7 +120,7 @@ class Elect(NamedTuple):
         return bool(partition.replicas) and partition.leader != partition.replicas[0]
 
     def _why_not(self, partition: Partition, snapshot: Snapshot) -> str:
-        """Why there is no candidate; empty when there is one."""
+        """Return why no replica can be elected, or '' if there is a candidate."""
         if self.kind is ElectionType.UNCLEAN:
             alive = [
                 broker
@@ -192,8 +192,8 @@ _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0}]}'
 
 
 def read_places(text: str, path: str) -> dict[str, tuple[int, ...] | None]:
-    """The partitions in a file as kafka-leader-election takes it: {"partitions": [{"topic", "partition"}]}. Raises
-    UsageError that names the file and the line or the entry."""
+    """Parse the partitions in a file as kafka-leader-election takes it: {"partitions": [{"topic", "partition"}]}.
+    Raises UsageError that names the file and the line or the entry."""
     partitions: dict[str, tuple[int, ...] | None] = {}
     for entry in read_partition_file(text, path, _FORM).entries:
         topic, number = entry.place
@@ -205,7 +205,8 @@ def read_places(text: str, path: str) -> dict[str, tuple[int, ...] | None]:
 
 
 def observe_partitions(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Each partition ('orders:3') as {"leader", "has_leader", "preferred", "isr"}; leader null while there is none."""
+    """Read each partition ('orders:3') as {"leader", "has_leader", "preferred", "isr"}; leader null while there is
+    none."""
     places = [parse_place(name) for name in names]
     states: dict[str, State] = {}
     failures: dict[str, LogctlError] = {}
@@ -231,8 +232,8 @@ def _state(partition: Partition) -> dict[str, Any]:
 
 
 def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, Any]:
-    """The action of an Elect's step. Kafka cannot rehearse it. A partition that needs no election any more has what
-    was wanted."""
+    """Elect the leaders of an Elect step. Kafka has no dry run for this request. A partition that no longer needs an
+    election counts as done."""
 
     if dry:
         return {}

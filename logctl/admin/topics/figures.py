@@ -60,7 +60,7 @@ class FigureMeter:
         self._samples: dict[str, _Sample] = {}
 
     def look(self, cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[TopicFigures]:
-        """The figures of those topics that exist and may be described."""
+        """Return the figures of those topics that exist and may be described."""
         now_s = self._clock()
         self._samples = {name: kept for name, kept in self._samples.items() if now_s - kept.read_s < _RATE_WINDOW_MAX_S}
         due = [name for name in topics if name not in self._samples or now_s - self._samples[name].read_s >= _FRESH_S]
@@ -91,7 +91,7 @@ class FigureMeter:
         before: Mapping[str, _Sample | None],
         deadline: Deadline,
     ) -> None:
-        """A topic whose end has not moved keeps its last write."""
+        """Add the time of the last write to each sample. A topic whose end has not moved keeps its last write."""
         if self._last_writes is None:
             return
         kept: _Writes = {
@@ -115,7 +115,8 @@ def _total(offsets: Sequence[int | None], partitions: int) -> int | None:
 
 
 def _rate(before: _Sample | None, now_s: float, end: int | None) -> float | None:
-    """Unknown for a topic that was created again, and so has a smaller end."""
+    """Return the records written per second since the last sample; None if unknown, as for a topic that was created
+    again."""
     if before is None or before.end is None or end is None or end < before.end:
         return None
     return round((end - before.end) / (now_s - before.read_s), 2)
@@ -129,7 +130,8 @@ def _settings(entries: Sequence[Any]) -> tuple[str | None, int | None, int | Non
 
 
 def retention_text(figures: Mapping[str, Any]) -> str | None:
-    """'7 d', '7 d, 1.0 GiB', 'compact', 'compact, 7 d' or 'forever'; None if the settings are not reported."""
+    """Format the retention as '7 d', '7 d, 1.0 GiB', 'compact', 'compact, 7 d' or 'forever'; None if the settings are
+    not reported."""
     policy, age_ms, size_bytes = figures["cleanup_policy"], figures["retention_ms"], figures["retention_bytes"]
     if policy is None:
         return None

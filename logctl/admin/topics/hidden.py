@@ -22,7 +22,8 @@ _REQUEST_S: Final = 5.0
 
 
 def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> dict[int, int]:
-    """By broker, for those that have any. Brokers that are down or do not report their log directories are left out."""
+    """Count the hidden topics of each broker that has any. Brokers that are down or do not report their log directories
+    are left out."""
     visible = {topic.name for topic in cluster.refresh(deadline, None).topics}
     running = cluster.brokers.keys() & brokers
     try:

@@ -204,7 +204,7 @@ def _listed(topic: Topic, replication_factor: int) -> ListedTopic:
 
 
 def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
-    """The topic with the partitions that have one of these faults; as it is, when none is asked about."""
+    """Return the topic with the partitions that have one of these faults; as it is, when none is asked about."""
     from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition
 
     if not faults:
@@ -253,7 +253,7 @@ def partition_row(partition: Partition, move: PartitionReassignment | None) -> D
 
 
 def with_moves(columns: Sequence[Column]) -> list[Column]:
-    """During a reassignment every listing shows the replicas that are added and removed."""
+    """Return the columns with ADDING and REMOVING shown by default, for use during a reassignment."""
     return [column._replace(wide=False) if column.title in ("ADDING", "REMOVING") else column for column in columns]
 
 

@@ -25,7 +25,8 @@ def tolerance_text(factor: int, minimum: int) -> str:
 
 
 def min_isr_for_checks(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> dict[str, int]:
-    """Topics that were deleted meanwhile are left out. Raises Unreachable and DeadlineExceeded."""
+    """Return the min.insync.replicas of each topic, or UNREADABLE. Topics that were deleted meanwhile are left out.
+    Raises Unreachable and DeadlineExceeded."""
     described = describe_each(cluster, [Entity("topic", name) for name in topics], deadline, ["min.insync.replicas"])
     minimum = {entity.name: int(configs[0].value) for entity, configs in described.answers.items() if configs}
     for entity, error in described.missing.items():

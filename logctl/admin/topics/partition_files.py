@@ -28,8 +28,8 @@ class PartitionFile(NamedTuple):
 
 
 def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
-    """The partitions in a file's text. Raises UsageError that names the file and the line or the entry; `form` is the
-    example that it hints at."""
+    """Parse the partitions in a file's text. Raises UsageError that names the file and the line or the entry; `form` is
+    the example that it hints at."""
     document = parse(text, path, form)
     listed = document.get("partitions") if isinstance(document, dict) else None
     if not isinstance(listed, list):
@@ -53,7 +53,7 @@ def _place_in(fields: Any, where: str, form: str) -> TopicPartition:
 
 
 def whole_number(fields: Mapping[str, Any], name: str, least: int, where: str, form: str) -> int:
-    """A field that holds a number from `least` up. Raises UsageError."""
+    """Return a field that holds a number from `least` up. Raises UsageError."""
     number = fields.get(name)
     if isinstance(number, str) and number.isascii() and number.isdigit():
         number = int(number)

@@ -29,8 +29,8 @@ _MOVES_TIMEOUT_S: Final = 2.0
 
 
 def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, PartitionReassignment] | None:
-    """Every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or not to
-    this client."""
+    """Return every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or
+    not to this client."""
     from logctl.client.admin.partitions import under_way
 
     if not cluster.offers("ListPartitionReassignments"):
@@ -42,12 +42,14 @@ def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, Partitio
 
 
 def may_be_moving(partitions: Iterable[Partition]) -> bool:
-    """A reassignment ends when the partition's replicas are in sync, so only other partitions need the controller."""
+    """Return whether any partition may be under reassignment. A reassignment ends when the partition's replicas are in
+    sync, so only other partitions need the controller."""
     return any(len(partition.isr) < len(partition.replicas) for partition in partitions)
 
 
 def moves_if_lagging(cluster: Cluster, partitions: Iterable[Partition], deadline: Deadline) -> Moves | None:
-    """For figures that must not depend on the controller: None if it does not answer soon."""
+    """Return the running reassignments, or None if the controller does not answer soon. Nothing is sent if all replicas
+    are in sync."""
     if not may_be_moving(partitions):
         return {}
     try:
@@ -57,14 +59,14 @@ def moves_if_lagging(cluster: Cluster, partitions: Iterable[Partition], deadline
 
 
 def settled_replicas(partition: Partition, move: PartitionReassignment = STILL) -> tuple[int, ...]:
-    """Its replicas without those that are only coming."""
+    """Return the partition's replicas, without those that a reassignment is adding."""
     if not move.adding:
         return partition.replicas
     return tuple(broker for broker in partition.replicas if broker not in move.adding)
 
 
 def replication_factor(topic: Topic, moving: Moves | None) -> int:
-    """The replicas of the first partition, without those that are only coming."""
+    """Count the replicas of the first partition, without those that a reassignment is adding."""
     if not topic.partitions:
         return 0
     first = topic.partitions[0]
@@ -146,7 +148,7 @@ FILTERS: Final[Mapping[str, Callable[[ObservedPartition], bool]]] = {
 
 
 def faults(seen: ObservedPartition) -> tuple[str, ...]:
-    """Everything that is wrong with a partition."""
+    """Return the names of the partition's faults, the worst first."""
     partition = seen.partition
     if (
         partition.leader in seen.live
@@ -161,7 +163,7 @@ def faults(seen: ObservedPartition) -> tuple[str, ...]:
 
 
 def place_text(place: TopicPartition) -> str:
-    """'orders:3': no topic's name holds a colon."""
+    """Format a partition as 'orders:3'. No topic name contains a colon."""
     return f"{place[0]}:{place[1]}"
 
 
@@ -172,7 +174,7 @@ def unknown_partition(topic: str, number: int, count: int) -> OperationFailed:
 
 
 def parse_place(text: str) -> TopicPartition:
-    """The partition that `place_text` wrote. Raises UsageError."""
+    """Parse the partition that `place_text` wrote. Raises UsageError."""
     [(topic, numbers)] = parse_places([text]).items()
     if numbers is None or len(numbers) != 1:
         message = f"expected a topic with exactly one partition number, but got {text!r}"
@@ -181,7 +183,7 @@ def parse_place(text: str) -> TopicPartition:
 
 
 def parse_places(texts: Collection[str]) -> dict[str, tuple[int, ...] | None]:
-    """['orders', 'payments:0,2'] as the partitions of each topic, None for all of them. Raises UsageError."""
+    """Parse ['orders', 'payments:0,2'] as the partitions of each topic, None for all of them. Raises UsageError."""
     partitions: dict[str, tuple[int, ...] | None] = {}
     for text in texts:
         topic, colon, numbers = text.partition(":")
@@ -201,7 +203,7 @@ def _numbers(text: str, whole: str) -> list[int]:
 
 
 def parse_assignment(text: str | None) -> tuple[tuple[int, ...], ...]:
-    """'1:2,2:3' as the replicas of each partition, as kafka-topics takes it; none for None. Raises UsageError."""
+    """Parse '1:2,2:3' as the replicas of each partition, as kafka-topics takes it; none for None. Raises UsageError."""
     if text is None:
         return ()
     try:

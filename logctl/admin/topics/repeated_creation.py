@@ -52,7 +52,8 @@ def _once_visible(cluster: Cluster, name: str, deadline: Deadline) -> Snapshot:
 def _is_as_requested(
     cluster: Cluster, creation: TopicCreation, topic: Topic, snapshot: Snapshot, deadline: Deadline
 ) -> bool | None:
-    """None if the topic's settings or the cluster's defaults cannot be read."""
+    """Return whether the topic matches the creation request; None if its settings or the cluster's defaults cannot be
+    read."""
     if topic.configs is not None and not (
         topic.configs.keys() == creation.settings.keys() and agrees(topic.configs, creation.settings, snapshot.types)
     ):
@@ -72,7 +73,7 @@ def _is_as_requested(
 
 
 def _counts(cluster: Cluster, creation: TopicCreation, deadline: Deadline) -> tuple[int, int]:
-    """The partitions and the replication factor that the request gives; -1 for a default that cannot be read.
+    """Return the partitions and the replication factor that the request gives; -1 for a default that cannot be read.
     The controller reports its defaults when it validates a creation, here under a free name with the same prefix."""
     counts = creation.partitions, creation.replication_factor
     if -1 not in counts:

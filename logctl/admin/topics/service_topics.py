@@ -68,7 +68,7 @@ def reserved_content(topic: str) -> StateTopic | None:
 
 
 def _local_roles(cluster_id: str | None) -> dict[str, str]:
-    """The role of each topic of the cluster's local services, also of stopped ones."""
+    """Return the role of each topic of the cluster's local services, also of stopped ones."""
     from logctl.local.services import remembered_services
 
     return {name: role for service in remembered_services(cluster_id) for name, role in (service.topics or {}).items()}

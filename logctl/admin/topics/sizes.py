@@ -49,7 +49,7 @@ class TopicSize(NamedTuple):
 
     @property
     def total_bytes(self) -> int | None:
-        """One copy of all records, local or remote; None if a part is not reported."""
+        """Return the size of one copy of all records, local or remote; None if a part is not reported."""
         if self.tier is None:
             return self.leader_bytes
         local, remote = self.tier.total("local_bytes"), self.tier.total("remote_only_bytes")
@@ -71,7 +71,7 @@ _ASK_FOR_ALL_FROM: Final = 1000
 
 
 def topic_sizes(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> Sizes:
-    """The sizes of the topics selected. Raises as `list_topics` and `describe_log_dirs` do."""
+    """Return the sizes of the topics selected. Raises as `list_topics` and `describe_log_dirs` do."""
     selected = list_topics(cluster, selection, deadline)
     wanted = {topic.name: [partition.number for partition in topic.partitions] for topic in selected.topics}
     if not wanted:
@@ -91,7 +91,7 @@ def topic_sizes(cluster: Cluster, selection: TopicSelection, deadline: Deadline)
 
 
 def _absent(topics: list[Topic], directories: Directories) -> dict[str, LogctlError]:
-    """Brokers that have replicas of the topics and are not there to be asked."""
+    """Return an error for each offline broker that has replicas of the topics."""
     having = {broker for topic in topics for partition in topic.partitions for broker in partition.replicas}
     return {
         f"broker {broker}": Unreachable(f"broker {broker} has replicas of the selected topics but is offline", _START)
@@ -107,7 +107,7 @@ class _Held(NamedTuple):
 
 
 def sum_up(topics: list[Topic], directories: Directories) -> list[TopicSize]:
-    """The brokers' reports on these topics."""
+    """Sum the reported replica sizes for each topic."""
     held: dict[str, dict[int, _Held]] = {topic.name: {} for topic in topics}
     for directory in directories.found:
         for name, replicas in groupby(directory.replicas, attrgetter("topic")):

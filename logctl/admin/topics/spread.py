@@ -14,8 +14,8 @@ from logctl.common.errors import OperationFailed
 
 
 def spread(partitions: int, factor: int, racks: Mapping[int, str | None]) -> list[tuple[int, ...]]:
-    """The replicas of each partition, the preferred leader first. `racks`: broker -> its rack, None for all where racks
-    do not matter. Raises OperationFailed when there are fewer brokers than replicas."""
+    """Return the replicas of each partition, the preferred leader first. `racks`: broker -> its rack, None for all
+    where racks do not matter. Raises OperationFailed when there are fewer brokers than replicas."""
     if factor > len(racks):
         raise OperationFailed(
             f"Replication factor: {factor} larger than available brokers: {len(racks)}", "name more brokers"
@@ -25,7 +25,7 @@ def spread(partitions: int, factor: int, racks: Mapping[int, str | None]) -> lis
 
 
 def _ring(racks: Mapping[int, str | None]) -> list[int]:
-    """The brokers, racks taking turns: 1 (a), 2 (b), 3 (a), 4 (b)."""
+    """Return the brokers, racks taking turns: 1 (a), 2 (b), 3 (a), 4 (b)."""
     by_rack: dict[str, list[int]] = {}
     for broker in sorted(racks):
         by_rack.setdefault(racks[broker] or "", []).append(broker)

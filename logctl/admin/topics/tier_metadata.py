@@ -69,7 +69,8 @@ class MetadataFollower:
 
 
 def deletion_refusal(cluster: Cluster, deadline: Deadline) -> Declined | None:
-    """None if the metadata topic lists no segment that may have objects in the store."""
+    """Return the refusal to delete the metadata topic, or None if the topic lists no segment that may have objects in
+    the store."""
     follower = MetadataFollower(cluster, deadline, deadline.left_s, lambda progress: None)
     follower.catch_up()
     count = sum(len(known.copying) + len(known.finished) + len(known.deleting) for known in follower.catalogue.values())

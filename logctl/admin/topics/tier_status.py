@@ -82,14 +82,15 @@ class PartitionTier(NamedTuple):
     local_only_since_ms: int | None = None
 
     def on_shortest_replica(self) -> PartitionTier:
-        """With the local start of the replica that has the least on its disk, where that is known."""
+        """Return the partition with the local start of the replica that has the least on its disk, where that is
+        known."""
         if self.shortest is None:
             return self
         return self._replace(local_start_offset=self.shortest[0], remote_only_bytes=self.shortest[1])
 
     @property
     def remote_only_records(self) -> int | None:
-        """The offsets below the local start."""
+        """Count the offsets below the local start."""
         if self.start_offset is None or self.local_start_offset is None:
             return None
         return max(0, self.local_start_offset - self.start_offset)
@@ -108,7 +109,7 @@ class TopicTier(NamedTuple):
     partitions: tuple[PartitionTier, ...] = ()
 
     def total(self, field: str) -> int | None:
-        """The sum of a figure of the partitions; None if one of them does not report it."""
+        """Return the sum of a figure of the partitions; None if one of them does not report it."""
         values = [getattr(partition, field) for partition in self.partitions]
         return None if None in values else sum(values)
 
@@ -137,7 +138,8 @@ class TierStatus(NamedTuple):
 
 
 def tier_status(cluster: Cluster, topics: Collection[str] | None, deadline: Deadline) -> TierStatus:
-    """Of the tiered ones among these topics, or among all with None. Topics that do not exist are left out."""
+    """Return the state of the tiered topics among `topics`, or of all tiered topics for None. Topics that do not exist
+    are left out."""
     existing, failures = topics_of(cluster, cluster.refresh(deadline, topics))
     responses = described_tiers(cluster, topics, deadline.at_most(deadline.left_s / 2), failures)
     replicas: dict[TopicPartition, dict[int, Any]] = {}
@@ -166,7 +168,7 @@ def tier_status(cluster: Cluster, topics: Collection[str] | None, deadline: Dead
 
 
 def remote_parts(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[TopicPartition, PartitionTier]:
-    """The partitions of the tiered ones among these topics."""
+    """Return the partitions of those topics that are tiered."""
     tiered = tier_status(cluster, topics, deadline).topics.values()
     return {partition.place: partition for topic in tiered for partition in topic.partitions}
 
@@ -178,7 +180,7 @@ def _led_by_others(topic: Topic, brokers: Collection[int]) -> bool:
 def tiered_topics(
     cluster: Cluster, names: Sequence[str], deadline: Deadline, failures: dict[str, LogctlError]
 ) -> dict[str, TopicTier]:
-    """The tiered ones among these topics, with their settings and without partitions. Adds refusals to `failures`."""
+    """Return those topics that are tiered, with their settings and without partitions. Adds refusals to `failures`."""
     tiered: dict[str, TopicTier] = {}
     for start in range(0, len(names), _TOPICS_PER_PAGE):
         page = names[start : start + _TOPICS_PER_PAGE]
@@ -192,7 +194,7 @@ def tiered_topics(
 
 
 def topic_tier(name: str, values: Mapping[str, str | None]) -> TopicTier:
-    """From the values of a topic's settings."""
+    """Build a TopicTier from the values of a topic's settings."""
     local_ms, local_bytes, total_ms, total_bytes = (_whole(values.get(limit)) for limit in _LIMITS)
     return TopicTier(
         name,
@@ -221,7 +223,7 @@ def _whole(text: str | None) -> int | None:
 def described_tiers(
     cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> dict[int, Any]:
-    """The responses to DescribeTieredStorage, by broker. Adds the brokers that did not answer to `failures`."""
+    """Return the responses to DescribeTieredStorage, by broker. Adds the brokers that did not answer to `failures`."""
 
     if not cluster.offers("DescribeTieredStorage"):
         return {}
@@ -238,7 +240,8 @@ def described_tiers(
 
 
 def _name_store_in_hints(response: Any) -> None:
-    """`tier verify` refuses a store whose server only a broker names, so the advised command must name that store."""
+    """Add the store's URL to the hints that advise `tier verify`. `tier verify` refuses a store whose server only a
+    broker names, so the advised command must name that store."""
     try:
         url = parse_url(response.url or "")
     except UsageError:
@@ -329,7 +332,8 @@ def _offsets(
     deadline: Deadline,
     failures: dict[str, LogctlError],
 ) -> dict[TopicPartition, int]:
-    """The offsets that the leaders have for a special timestamp. A leader that is too old for it is not asked."""
+    """Return the offsets that the leaders have for a special timestamp. A leader that is too old for it is not
+    asked."""
     key = BY_NAME["ListOffsets"].key
     requests = {
         node: offsets_request(places, dict.fromkeys(places, timestamp), False, deadline)

@@ -51,19 +51,19 @@ class TopicSelection(NamedTuple):
     empty_ok: bool = False
 
     def exact(self) -> tuple[str, ...]:
-        """The names among the patterns: what must exist."""
+        """Return the names that are not patterns. These topics must exist."""
         return tuple(name for name in self.names if not is_pattern(name))
 
     def patterns(self) -> tuple[str, ...]:
-        """The shell patterns and the regular expression: what must match something."""
+        """Return the shell patterns and the regular expression."""
         return (*(name for name in self.names if is_pattern(name)), *([self.regex] if self.regex is not None else ()))
 
     def only_names(self) -> bool:
-        """Are names all there is? Then nothing else needs to be asked for."""
+        """Return whether the selection has only exact names, so that other topics need not be listed."""
         return bool(self.names) and self.regex is None and len(self.exact()) == len(self.names)
 
     def wants(self) -> SnapshotRequest:
-        """Ask for the named topics only, when names are all there is."""
+        """Return the request for the named topics, or for all topics unless the selection has only exact names."""
         return SnapshotRequest(self.names if self.only_names() else None, near=not self.missing_ok)
 
     def includes(self, name: str, internal: bool) -> bool:
@@ -81,7 +81,7 @@ class TopicSelection(NamedTuple):
         return self.includes(topic.name, topic.internal)
 
     def check(self) -> None:
-        """Raises UsageError for an expression that does not parse, or that stands in place of a name."""
+        """Raise UsageError for an expression that does not parse, or that stands in place of a name."""
         refuse_regexes(self.exact())
         try:
             re.compile(self.regex or "")
@@ -109,9 +109,10 @@ def selection_of(
     topic_id: str | None = None,
     missing_ok: bool = False,
 ) -> TopicSelection:
-    """A selection with a `--topic` as Apache's tools take it: names or regular expressions, joined by commas.
+    """Return a selection with a `--topic` as Apache's tools take it: names or regular expressions, joined by commas.
 
-    Names mean themselves: 'a.b' does not match a topic 'axb'."""
+    Names mean themselves: 'a.b' does not match a topic 'axb'.
+    """
     parts = regex.split(",") if regex is not None else []
     if parts and all(map(legal, parts)):
         return TopicSelection((*names, *parts), None, internal, topic_id, missing_ok)
@@ -121,7 +122,7 @@ def selection_of(
 
 
 def no_match(findings: Sequence[PatternFinding]) -> OperationFailed:
-    """The refusal for patterns that no topic matches."""
+    """Return the refusal for patterns that no topic matches."""
     hint = next((finding.hint for finding in findings if finding.hint), "run `logctl topic list` to list the topics")
     return OperationFailed("; ".join(finding.message for finding in findings) or "no topic matches", hint)
 
@@ -140,7 +141,7 @@ class FoundTopics(NamedTuple):
 
 
 def list_topics(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> FoundTopics:
-    """The topics selected. Raises OperationFailed, with near names, when one that is named does not exist."""
+    """Return the topics selected. Raises OperationFailed, with near names, when one that is named does not exist."""
     selection.check()
     return _select(selection, observe_topics(cluster, selection.wants(), deadline), cluster.warn_operator)
 
@@ -148,8 +149,8 @@ def list_topics(cluster: Cluster, selection: TopicSelection, deadline: Deadline)
 def describe_topics(
     cluster: Cluster, selection: TopicSelection, deadline: Deadline, *, settings: bool = True
 ) -> FoundTopics:
-    """As `list_topics`, with reassignments, eligible leader replicas where the cluster reports them, and with
-    `settings` those made on each topic."""
+    """Return the selected topics with their reassignments and eligible leader replicas, and with `settings` their
+    overrides. Raises as `list_topics`."""
     described = FoundTopics([], {})
     for page in pages(cluster, selection, deadline, settings=settings):
         described.topics.extend(page.topics)
@@ -161,7 +162,7 @@ def describe_topics(
 
 
 def list_partitions(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> FoundTopics:
-    """As `describe_topics`, with what each topic needs in sync instead of its settings."""
+    """Describe the selected topics, with each topic's min.insync.replicas instead of its overrides."""
     described = describe_topics(cluster, selection, deadline, settings=False)
     return described._replace(min_isr=min_isr_of(cluster, [topic.name for topic in described.topics], deadline))
 
@@ -169,7 +170,7 @@ def list_partitions(cluster: Cluster, selection: TopicSelection, deadline: Deadl
 def pages(
     cluster: Cluster, selection: TopicSelection, deadline: Deadline, *, settings: bool = True
 ) -> Iterator[FoundTopics]:
-    """What `describe_topics` answers, a page of topics at a time; at least one page."""
+    """Yield the result of `describe_topics` in pages; there is at least one page."""
     from logctl.admin.topics.partitions import may_be_moving
 
     selection.check()
@@ -210,7 +211,7 @@ def _describes_all(cluster: Cluster, deadline: Deadline) -> bool:
 
 
 def _in_parts(cluster: Cluster, listed: FoundTopics, deadline: Deadline) -> Iterator[list[Topic]]:
-    """The topics listed, with eligible leaders where the cluster reports them."""
+    """Yield the topics listed, with eligible leaders where the cluster reports them."""
     for start in range(0, max(1, len(listed.topics)), _TOPICS_PER_PAGE):
         part = {topic.name: topic for topic in listed.topics[start : start + _TOPICS_PER_PAGE]}
         if part and cluster.offers("DescribeTopicPartitions"):
@@ -220,7 +221,8 @@ def _in_parts(cluster: Cluster, listed: FoundTopics, deadline: Deadline) -> Iter
 
 
 def _described(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Topic]]:
-    """Topics with their eligible leader replicas (KIP-966), all when none is named: page by page, each topic whole."""
+    """Return the topics with their eligible leader replicas (KIP-966), all when none is named: page by page, each topic
+    whole."""
     from logctl.client.admin.topics import describe_topic_partitions
 
     return (list(map(topic_from, page)) for page in describe_topic_partitions(cluster, names, deadline))
@@ -257,8 +259,7 @@ _MIN_ISR: Final = "min.insync.replicas"
 
 
 def min_isr_of(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> dict[str, int]:
-    """The in-sync replicas each topic needs, as set on it or on the cluster; a topic that does not report it is left
-    out."""
+    """Return the effective min.insync.replicas of each topic that reports the setting."""
     from logctl.client.admin.configs import topic_configs
 
     min_isr: dict[str, int] = {}
@@ -278,7 +279,8 @@ def _min_isr(configs: Iterable[Any]) -> int | None:
 def _with_settings(
     cluster: Cluster, topics: list[Topic], failures: dict[str, LogctlError], deadline: Deadline
 ) -> tuple[list[Topic], dict[str, int]]:
-    """The topics with the settings made on each, without those that have gone meanwhile, and what they need in sync."""
+    """Return the topics with their overrides, and each topic's min.insync.replicas. Topics that were deleted meanwhile
+    are left out."""
     from logctl.client.admin.configs import topic_configs, topic_overrides
 
     names = [topic.name for topic in topics]

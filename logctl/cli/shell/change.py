@@ -189,7 +189,8 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
 
 
 def _shares_destination() -> bool:
-    """Whether stdout and stderr lead to the same place. Otherwise the reader of stderr does not see the preview."""
+    """Return whether stdout and stderr lead to the same place. Otherwise the reader of stderr does not see the
+    preview."""
     try:
         return os.path.sameopenfile(sys.stdout.fileno(), sys.stderr.fileno())
     except (OSError, ValueError):

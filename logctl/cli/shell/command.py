@@ -105,7 +105,7 @@ def add_group(app: typer.Typer, name: str, help_text: str, /, **commands: Comman
 
 
 def cluster_command(command: Callable[..., int | None], flags: Flags = CONNECTION_FLAGS) -> Command:
-    """A command that connects to a cluster and prints its output itself: (session, ...) -> exit code."""
+    """Decorate a command that connects to a cluster and prints its output itself: (session, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
         from logctl.cli.shell.session import connected
@@ -117,19 +117,20 @@ def cluster_command(command: Callable[..., int | None], flags: Flags = CONNECTIO
 
 
 def streaming(command: Callable[..., int | None]) -> Command:
-    """As `cluster_command`, for a command that runs for as long as there are records."""
+    """Decorate a command that runs for as long as there are records. Unlike in `cluster_command`, --timeout limits each
+    request."""
     return cluster_command(command, CONNECTION_FLAGS | _RECORD_TIMEOUT)
 
 
 def reading(listing: Listing, *, streams: bool = False) -> Callable[[Callable[..., View]], Command]:
-    """A command of the shell alone that ends with a listing: (session, ...) -> View of `listing`. `streams`: --timeout
-    is that of `streaming`."""
+    """Decorate a command of the shell alone that ends with a listing: (session, ...) -> View of `listing`. `streams`:
+    --timeout is that of `streaming`."""
     flags = _READING | _RECORD_TIMEOUT if streams else _READING
     return lambda command: _listing(listing, command, lambda session, **own: partial(command, **own), flags)
 
 
 def polling(command: Callable[..., Poll], listing: Listing, watch: Repeat | None) -> Command:
-    """The command of a registered read: (session, ...) -> the function that reads each round."""
+    """Build the command of a registered read: (session, ...) -> the function that reads each round."""
     if watch is None:
         return _listing(listing, command, command, _READING)
     return _listing(listing, command, command, {**_READING, "watch": (options.Watch, watch.interval)}, watch.until)
@@ -167,7 +168,7 @@ def _listing(
 
 
 def local_listing(listing: Listing) -> Callable[[Callable[..., View]], Command]:
-    """A command that lists what lies on this machine: (None, ...) -> View of `listing`."""
+    """Decorate a command that lists local data: (None, ...) -> View of `listing`."""
 
     def decorate(command: Callable[..., View]) -> Command:
         def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
@@ -187,8 +188,8 @@ def local_listing(listing: Listing) -> Callable[[Callable[..., View]], Command]:
 
 
 def changing(command: Callable[..., Operation | Unresolved]) -> Command:
-    """A command that changes something: (session, ...) -> Operation. With --plan FILE the command itself is not called,
-    so what it cannot do without is its own to demand, not Typer's."""
+    """Decorate a command that makes a change: (session, ...) -> Operation. With --plan FILE the command is not called,
+    so the command, and not Typer, must check for required arguments."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
         from logctl.cli.shell.change import carry_out_file, change
@@ -215,7 +216,7 @@ class CommonOptions(NamedTuple):
 
 
 def recorded_target(given: ClusterTarget, record: JournalledPlan | PlaybookRecord) -> ClusterTarget:
-    """The cluster that the flags name, or else the cluster of a recorded change or playbook run."""
+    """Return the cluster that the flags name, or else the cluster of a recorded change or playbook run."""
     if given.bootstrap is not None or given.context is not None:
         return given
     config = given.command_config or record.command_config
@@ -226,7 +227,7 @@ def recorded_target(given: ClusterTarget, record: JournalledPlan | PlaybookRecor
 
 
 def journal_command(command: Callable[..., int | None]) -> Command:
-    """A command that continues a change of the journal: (Call, ...) -> exit code."""
+    """Decorate a command that resumes or undoes a change of the journal: (CommonOptions, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
         return command(CommonOptions(target_of(common), common["timeout"], _change_flags(common)), **own)
@@ -245,7 +246,7 @@ class StartingOptions(NamedTuple):
 
 
 def starting(command: Callable[..., int | None]) -> Command:
-    """A command that starts nodes, as a change or by itself: (StartingOptions, ...) -> exit code."""
+    """Decorate a command that starts nodes, as a change or by itself: (StartingOptions, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
         sources = {name: common["place"].get_parameter_source(name) for name in common if name != "timeout"}
@@ -270,7 +271,7 @@ class StatementOptions(NamedTuple):
 
 
 def sql_command(command: Callable[..., int | None]) -> Command:
-    """A command that runs statements: (StatementOptions, ...) -> exit code."""
+    """Decorate a command that runs statements: (StatementOptions, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
         flags, layout = _change_flags(common), Layout(common["form"], not common["no_headers"])
@@ -298,8 +299,8 @@ def _change_flags(common: dict[str, Any]) -> ChangeFlags:
 
 
 def required(value: Any, sentence: str) -> Any:
-    """The value, which a change's command cannot do without unless --plan is given. Raises UsageError with `sentence`
-    ('no topic was named')."""
+    """Return the value of a required argument. Raises UsageError with `sentence` ('no topic was named') if the value is
+    missing."""
     if value is None or value in ("", [], ()):
         raise UsageError(sentence, "add --help to see the command's arguments and options")
     return value
@@ -314,8 +315,8 @@ def with_flags(
     run: Callable[[dict[str, Any], dict[str, Any]], int | None],
     without: Collection[str] = (),
 ) -> Command:
-    """A function that Typer sees with the command's own parameters and then the flags. `without`: flags of services
-    that the noun has, and this command does not use."""
+    """Return a function that Typer sees with the command's own parameters and then the flags. `without`: flags of
+    services that the noun has, and this command does not use."""
     name = getattr(command, "catalogue_name", "")
     noun = name.partition(" ")[0] or command.__module__.removeprefix("logctl.cli.").partition(".")[0]
     service = service_commands().get(noun)
@@ -361,8 +362,8 @@ def _text_flag(flag: str, metavar: str, text: str) -> tuple[Any, None]:
 
 
 def target_of(common: dict[str, Any], data: Path | str | None = None) -> ClusterTarget:
-    """The cluster that the flags name. A data folder stands for the nodes that run there, unless another flag names a
-    cluster."""
+    """Return the cluster that the flags name. A data folder stands for the nodes that run there, unless another flag
+    names a cluster."""
     from pathlib import Path
 
     from logctl.admin.contexts.session import ClusterTarget
@@ -391,7 +392,8 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
 
 
 def _with_to_cluster(common: dict[str, Any]) -> dict[str, Any]:
-    """--to takes precedence over the environment, and is refused beside -b or -C."""
+    """Return the flags with the cluster of --to. --to takes precedence over the environment, and is refused beside -b
+    or -C."""
 
     from logctl.admin.contexts.target import named_cluster
 

@@ -39,7 +39,7 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool
 
 
 def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -> None:
-    """Ask for a plan that was shown already. Raises Declined when it may not run."""
+    """Ask for the confirmation of a plan that was shown already. Raises Declined if the plan may not run."""
     decision = ruling(session, plan, Answer(yes, name, can_ask()))
     refuse(decision)
     if decision.verdict is GuardVerdict.ASK_NAME:
@@ -49,7 +49,7 @@ def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -
 
 
 def approved(question: str, on: str) -> bool:
-    """The operator's answer at the terminal. Raises Declined where there is none."""
+    """Ask for an approval at the terminal, and return the answer. Raises Declined without a terminal."""
     if not can_ask():
         raise Declined(
             f"approval is required, but there is no terminal: {question}",
@@ -59,16 +59,15 @@ def approved(question: str, on: str) -> bool:
 
 
 def check_allowed(session: Session, action: str, what: str) -> None:
-    """Writing records and committing offsets are no changes that are planned, but where nothing may be changed they are
-    refused all the same. Raises Declined."""
+    """Raise Declined if the guard forbids a write that has no plan, such as producing records or committing offsets."""
     session.cluster.refresh(session.deadline)
     plan = Plan(what, steps=(Step(action, what, {}),), cluster_id=session.cluster.cluster_id)
     refuse(ruling(session, plan, Answer(yes=True)))
 
 
 def confirm_command(context: Context, what: str, *, yes: bool) -> None:
-    """A command on a machine has no plan, but the guard of its context holds: `what` is 'run df on kafka-1'. Raises
-    Declined."""
+    """Apply the context's guard to a command on a machine, asking if necessary. `what` is a phrase such as 'run df on
+    kafka-1'. Raises Declined."""
     plan = Plan(what, steps=(Step("", what, {}),), cluster_id=context.cluster_id)
     decision = rule(plan, facts(context.guard, context.name, context.cluster_id, Answer(yes, None, can_ask())))
     refuse(decision)
@@ -92,7 +91,7 @@ def _show(plan: Plan, verbose: bool) -> None:
 
 
 def agreed(question: str) -> bool:
-    """Whether the operator answers the question with a yes. Raises UsageError without a terminal."""
+    """Return whether the operator answers the question with a yes. Raises UsageError without a terminal."""
     if not can_ask():
         raise UsageError(f"there is no terminal for the confirmation prompt '{question}?'")
     return ask_line(f"{question}? [y/N] ").lower() in ("y", "yes")

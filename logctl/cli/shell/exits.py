@@ -46,5 +46,5 @@ _CODES: Final[dict[type[errors.LogctlError], Exit]] = {
 
 
 def exit_code_for(error: errors.LogctlError) -> Exit:
-    """The code of the nearest known class of the error."""
+    """Return the code of the nearest known class of the error."""
     return next((_CODES[kind] for kind in type(error).__mro__ if kind in _CODES), Exit.REFUSED)

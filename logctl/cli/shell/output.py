@@ -87,7 +87,7 @@ def _write_blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str
 
 
 def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None) -> str:
-    """The listing as text; titles of columns that the terminal has no room for are put into `left_out`. Raises
+    """Format the listing as text; titles of columns that the terminal has no room for are put into `left_out`. Raises
     UsageError for a column that there is not."""
     view = sorted_by(view, layout)
     if layout.form is Format.JSON:
@@ -108,7 +108,7 @@ def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None
 
 
 def _chosen(view: View, layout: Layout) -> list[Column]:
-    """The columns that are asked for. Those of items that hold rows are for CSV: a table has the headline."""
+    """Return the columns that are asked for. Those of items that hold rows are for CSV: a table has the headline."""
     csv = layout.form is Format.CSV
     there_are = [*view.columns]
     if view.nested is not None:
@@ -128,8 +128,8 @@ def _titled(columns: Sequence[Column], title: str) -> Column:
 
 
 def sorted_by(view: View, layout: Layout) -> View:
-    """The view in the order asked for: items that hold rows go by a column of their own, and their rows by one of
-    theirs."""
+    """Sort the view by the layout's column. In a nested listing, that column sorts either the items or the rows of each
+    item."""
     if not layout.sort:
         return view
     of_items = () if view.nested is None else view.nested.columns
@@ -144,7 +144,7 @@ def sorted_by(view: View, layout: Layout) -> View:
 
 
 def _in_order(items: Iterable[Mapping[str, Any]], column: Column, descending: bool) -> list[Mapping[str, Any]]:
-    """Numbers by value, then texts; what is unknown comes last either way."""
+    """Sort the items by the column: numbers, then texts. Unknown values come last in both directions."""
     known: list[tuple[tuple[bool, Any], Mapping[str, Any]]] = []
     unknown = []
     for item in items:
@@ -189,7 +189,7 @@ def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
 
 
 def finish(errors: Mapping[str, LogctlError]) -> None:
-    """After a listing was shown: what could not be determined, each on its line. Raises PartialFailure then."""
+    """Raise PartialFailure if parts of a printed listing could not be read."""
     if errors:
         raise PartialFailure("this logctl command's output is incomplete", [str(error) for error in errors.values()])
 
@@ -199,12 +199,12 @@ def as_json(document: object) -> str:
 
 
 def as_json_line(document: object) -> str:
-    """The document on one line."""
+    """Format the document as one line of JSON."""
     return neutral_json(json.dumps(document, ensure_ascii=False)) + "\n"
 
 
 def _json_pieces(document: object) -> Iterator[str]:
-    """`as_json` without holding the whole text of a large document."""
+    """Yield the text of `as_json` in pieces, so that a large text is never held whole."""
     from itertools import islice
 
     pieces = json.JSONEncoder(indent=2, ensure_ascii=False).iterencode(document)
@@ -220,7 +220,7 @@ def as_yaml(document: object) -> str:
 
 
 def as_csv(columns: Sequence[Column], items: Iterable[Mapping[str, Any]], headers: bool) -> str:
-    """Values as programs read them, and texts as a spreadsheet leaves them."""
+    """Format the items as CSV, marking the texts that a spreadsheet would take for formulas."""
     import csv
     import io
 
@@ -238,7 +238,7 @@ def as_csv(columns: Sequence[Column], items: Iterable[Mapping[str, Any]], header
 
 
 def as_table(columns: Sequence[Column], items: Iterable[Mapping[str, Any]]) -> str:
-    """Columns side by side under their titles; on a terminal fitted to its width, in a pipe whole."""
+    """Format the items as a table, fitted to the terminal's width if stdout is a terminal."""
     return _table_of(columns, items, Layout(Format.WIDE), None)
 
 
@@ -263,19 +263,19 @@ def _table_cell(value: object) -> str:
 
 
 def terminal_width() -> int | None:
-    """How wide the terminal is that stdout leads to; None when it leads elsewhere."""
+    """Return the width of the terminal, or None if stdout is not a terminal."""
     if not sys.stdout.isatty():
         return None
     return os.get_terminal_size(sys.stdout.fileno()).columns or None
 
 
 def write(text: str) -> None:
-    """Text for a terminal or a shell, in the encoding of the locale."""
+    """Write text to stdout in the encoding of the locale."""
     sys.stdout.write(text)
 
 
 def write_data(text: str) -> None:
-    """JSON and CSV, which are UTF-8 whatever the locale."""
+    """Write JSON or CSV to stdout as UTF-8, whatever the locale."""
     if (sys.stdout.encoding or "utf-8").lower() in ("utf-8", "utf8"):
         sys.stdout.write(text)
     else:
@@ -284,19 +284,19 @@ def write_data(text: str) -> None:
 
 
 def write_document(document: object, form: Format) -> None:
-    """A document in JSON or YAML."""
+    """Write a document in JSON or YAML."""
     write_data(as_json(document) if form is Format.JSON else as_yaml(document))
 
 
 def write_bytes(data: bytes, *, at_once: bool = False) -> None:
-    """Data that must arrive as it is; `at_once`: not when the buffer is full, but now."""
+    """Write bytes to stdout unchanged. With `at_once`, flush them."""
     sys.stdout.buffer.write(data)
     if at_once:
         sys.stdout.buffer.flush()
 
 
 def write_remote(text: str, *, to_stderr: bool) -> None:
-    """Output of a program on another machine, at once: byte for byte, but harmless where a terminal shows it."""
+    """Write and flush the output of a remote program. Control characters are escaped only on a terminal."""
     stream = sys.stderr if to_stderr else sys.stdout
     if stream.isatty():
         stream.write(neutral_text(text))
@@ -316,7 +316,7 @@ def flush() -> None:
 
 
 def note(sentence: str) -> None:
-    """A line for the operator on stderr."""
+    """Print a line for the operator on stderr."""
     print(neutral(sentence), file=sys.stderr, flush=True)
 
 
@@ -325,7 +325,7 @@ def warn(sentence: str) -> None:
 
 
 def fail(error: LogctlError) -> None:
-    """An error as the operator sees it: what happened, each item of a partial failure, what to do next."""
+    """Print an error to stderr: the message, each item of a partial failure, and the hint."""
     note(f"error: {error.message}")
     if isinstance(error, PartialFailure):
         for sentence in error.failures:
@@ -343,7 +343,7 @@ class Progress:
         self._width = 0
 
     def due(self) -> bool:
-        """Has a second gone by since the last line? Short work shows none."""
+        """Return whether the next progress line is due, which is once a second on a terminal."""
         now = time.monotonic()
         if not self._shown or now - self._last_s < 1.0:
             return False
@@ -351,7 +351,8 @@ class Progress:
         return True
 
     def show_line(self, sentence: str) -> None:
-        """Cut to the terminal's width: a line that wraps cannot be written over."""
+        """Replace the progress line. The text is cut to the terminal's width, because a wrapped line cannot be
+        overwritten."""
         with suppress(OSError, ValueError):
             if columns := os.get_terminal_size(sys.stderr.fileno()).columns:
                 sentence = sentence[: columns - 1]
@@ -364,7 +365,7 @@ class Progress:
         return max(1e-9, time.monotonic() - self._began_s)
 
     def clear(self) -> None:
-        """Take the line away, so that the next one stands alone."""
+        """Erase the progress line."""
         if self._width:
             sys.stderr.write(f"\r{'':<{self._width}}\r")
             sys.stderr.flush()

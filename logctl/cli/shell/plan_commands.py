@@ -22,7 +22,7 @@ def actions_of(words: str) -> set[str]:
 
 
 def refuse_other_plan(plan: Plan, command: str, path: str) -> None:
-    """Raises UsageError when no step of the plan is one of the command's ('logctl topic delete'), naming a command that
+    """Raise UsageError when no step of the plan is one of the command's ('logctl topic delete'), naming a command that
     carries it out."""
     words, needed = command.removeprefix("logctl "), {step.action for step in plan.steps}
     if not needed or not (planned := actions_of(words)) or needed & planned:

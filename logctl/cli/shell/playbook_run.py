@@ -80,7 +80,7 @@ class PlaybookAccount:
         self._pulse = Pulse()
 
     def quiet(self, ask: Callable[[str], Answer]) -> Callable[[str], Answer]:
-        """The same question, with no progress written over it."""
+        """Wrap a prompt so that the progress line does not overwrite the question."""
 
         def asked(question: str) -> Answer:
             with self._pulse.paused():
@@ -169,14 +169,14 @@ def _document(run_id: str) -> PlaybookRunItem:
 
 
 def approver(label: str, always: bool) -> Callable[[str], bool]:
-    """Answers the approvals of a run. `always`: with yes."""
+    """Return the function that answers a run's approvals: by a prompt, or with yes if `always`."""
     from logctl.cli.shell.confirm import approved
 
     return (lambda question: True) if always else lambda question: approved(question, label)
 
 
 def asked(parameter: PlaybookParameter) -> str | None:
-    """A parameter that was not given, typed at the terminal; None where there is none, or for nothing."""
+    """Prompt for a missing parameter. Returns None without a terminal, or for an empty answer."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         return None
     prompt = f"{neutral(parameter.name)} ({neutral(parameter.description.strip())})"

@@ -98,7 +98,7 @@ class Account:
             self._pulse.print_line(f"warning: all steps of the change are done, but {event.error.message}")
 
     def interrupted(self) -> None:
-        """After Ctrl-C: what was done, what was not, and how to go on."""
+        """Print, after Ctrl-C, which changes were made, which were not, and how to continue."""
         if not self.begun:
             output.note("the command was interrupted; nothing was changed")
             return
@@ -127,7 +127,7 @@ class Account:
         return going
 
     def report(self, form: Format) -> None:
-        """What was changed, to stdout, in a format for programs."""
+        """Write the result to stdout, if the format is meant for programs."""
         if form is Format.NAME:
             output.write("".join(f"{neutral(event.change.resource.name)}\n" for event in self._reported()))
         if form is Format.CSV:
@@ -192,19 +192,19 @@ class Pulse:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Nothing is written over what is asked inside."""
+        """Suspend the progress line during the block."""
         with self._lock:
             self._progress.clear()
             yield
 
     def print_line(self, sentence: str) -> None:
-        """A line that stays."""
+        """Print a permanent line to stderr."""
         with self._lock:
             self._progress.clear()
             output.note(sentence)
 
     def write(self, text: str) -> None:
-        """Lines for stdout."""
+        """Erase the progress line, and write the text to stdout."""
         with self._lock:
             self._progress.clear()
             output.write(f"{neutral_text(text)}\n")

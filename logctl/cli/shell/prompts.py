@@ -30,15 +30,15 @@ def ask_line(prompt: str) -> str:
 
 @cache
 def ask_unseen(purpose: str) -> str:
-    """What is typed at the terminal, which does not show it; asked once in a process. stdin may be something else: the
-    terminal itself is read. Raises UsageError where there is none."""
+    """Prompt for a secret without echo, once in a process. Reads the terminal even if stdin is redirected. Raises
+    UsageError without a terminal."""
     if not (sys.stderr.isatty() and _has_terminal()):
         raise UsageError("there is no terminal in which to ask for this secret", where=purpose)
     return _read_unseen(f"{purpose} (not shown): ", purpose)
 
 
 def choose_unseen(purpose: str) -> str:
-    """A new password, typed twice at the terminal. Raises UsageError."""
+    """Prompt twice for a new password, and return the password. Raises UsageError."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         raise UsageError(
             f"the {purpose} is needed, and there is no terminal for the prompt",
@@ -51,7 +51,8 @@ def choose_unseen(purpose: str) -> str:
 
 
 def _read_unseen(prompt: str, purpose: str) -> str:
-    """The terminal's echo is restored also after SIGTERM. Raises UsageError."""
+    """Read a line from the terminal without echo. The terminal's echo is restored also after SIGTERM. Raises
+    UsageError."""
     from getpass import getpass
 
     try:

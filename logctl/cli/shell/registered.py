@@ -98,7 +98,7 @@ class _LazyCommand(CommandInfo):
 
 
 def _subgroup(app: typer.Typer, name: str) -> typer.Typer:
-    """The group of commands that a verb of two words lies in; the noun's module adds it, with its help."""
+    """Return the group of commands that a verb of two words lies in; the noun's module adds it, with its help."""
     [subgroup] = [group.typer_instance for group in app.registered_groups if group.name == name]
     assert subgroup is not None
     return subgroup
@@ -114,7 +114,7 @@ def _read_command(read: RegisteredRead) -> Command:
 
 
 def _completed(view: View, listing: Listing, session: Session) -> View:
-    """The view with its exit code, and with the cluster id where its document has that field."""
+    """Return the view with its exit code, and with the cluster id where its document has that field."""
     if "cluster_id" not in view.extra and listing.also is not None and "cluster_id" in listing.also.__annotations__:
         cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
         view = view._replace(extra={"cluster_id": cluster_id, **view.extra})
@@ -155,7 +155,7 @@ def _describe(
 
 
 def with_arguments_of(noun: str, verb: str, names: Sequence[str]) -> Callable[[Command], Command]:
-    """For a command of the shell: it takes these arguments of a change as well, with the same flags and help. The
+    """Decorate a shell command so that it also takes these arguments of a change, with the same flags and help. The
     function gets them as its second parameter, by name, and its own flags behind that."""
 
     def decorate(command: Command) -> Command:
@@ -186,7 +186,7 @@ def with_arguments_of(noun: str, verb: str, names: Sequence[str]) -> Callable[[C
 
 
 def _parameters(field: ChangeArgument) -> Iterator[inspect.Parameter]:
-    """The argument or option, and the hidden option of the names that it has besides."""
+    """Yield the Typer parameter of an argument, and a hidden option for its other spellings."""
     repeated = field.type in _REPEATED
     kind = _shell_type(field)
     default = None if repeated else field.default
@@ -241,5 +241,5 @@ def _value(field: ChangeArgument, given: dict[str, Any]) -> Any:
 
 
 def _is_absent(value: Any) -> bool:
-    """Zero is a value."""
+    """Return whether an argument was left out. Zero is a value."""
     return value is None or value is False or value == []

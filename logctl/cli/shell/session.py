@@ -14,7 +14,7 @@ from logctl.common.durations import parse_timeout_s
 
 @contextmanager
 def connected(target: ClusterTarget, timeout: str) -> Iterator[Session]:
-    """The session that the common flags describe. Nothing is sent yet. Raises UsageError."""
+    """Open the session that the common flags describe. Nothing is sent yet. Raises UsageError."""
     front_end = FrontEnd(ask_unseen, warn, announcer(), choose_unseen, waiting, note, _progress)
     with open_session(target, parse_timeout_s(timeout), front_end) as session:
         yield session
@@ -22,7 +22,7 @@ def connected(target: ClusterTarget, timeout: str) -> Iterator[Session]:
 
 @contextmanager
 def waiting() -> Iterator[Callable[[str], None]]:
-    """Prints each sentence once; then, at a terminal, the elapsed seconds."""
+    """Provide a function that prints each sentence once, and then shows the elapsed seconds on a terminal."""
     progress = Progress()
     printed: set[str] = set()
 
@@ -42,7 +42,7 @@ def waiting() -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def _progress() -> Iterator[Callable[[str], None]]:
-    """Shows at most one line a second, at a terminal only."""
+    """Provide a function that shows at most one progress line a second, on a terminal only."""
     progress = Progress()
     try:
         yield lambda line: progress.show_line(line) if progress.due() else None

@@ -13,7 +13,7 @@ SIGNAL_CHECK_S: Final = 0.2
 
 @contextmanager
 def termination_as_interrupt() -> Iterator[None]:
-    """SIGTERM and SIGHUP raise KeyboardInterrupt in the block, and end the process once the block is left.
+    """Turn SIGTERM and SIGHUP into KeyboardInterrupt during the block, and end the process after the block.
 
     Only the first signal interrupts: `timeout` sends two. A signal that is ignored (`nohup`) or handled stays so.
     """
@@ -39,7 +39,7 @@ def termination_as_interrupt() -> Iterator[None]:
 
 @contextmanager
 def interruptible_reads() -> Iterator[None]:
-    """A timer interrupts blocking reads in the block, so that Python runs the pending signal handlers and reads again.
+    """Interrupt blocking reads with a timer, so that Python runs the pending signal handlers and reads again.
 
     Otherwise a signal that arrives just before the read begins has no effect until there is input.
     """

@@ -30,7 +30,7 @@ class OutputLost(Exception):
 
 
 def prepare() -> None:
-    """Open what is closed, and put the rules above in force."""
+    """Open the closed standard streams, and wrap stdout and stderr as the module's docstring describes."""
     for number in _STREAMS:
         _open_if_closed(number)
     if sys.stdin is None:
@@ -98,7 +98,7 @@ class _Buffer(io.BufferedWriter):
 
 
 def printed(text: str) -> int:
-    """Print the text and answer the exit code of a command that does nothing else."""
+    """Print the text, and return the exit code of a command that does nothing else."""
     try:
         sys.stdout.write(text)
         sys.stdout.flush()

@@ -78,7 +78,7 @@ def _strip(column: Column, cells: list[str], titled: bool) -> _Strip:
 
 
 def _left_out(strips: Sequence[_Strip], width: int) -> list[Column]:
-    """What a table does without, so that the rest has room: the most dispensable first, from the right."""
+    """Return the columns to drop so that the table fits: the least important first, from the right."""
     left_out: list[Column] = []
     kept = list(strips)
     while _total(strip.least for strip in kept) > width:
@@ -92,7 +92,7 @@ def _left_out(strips: Sequence[_Strip], width: int) -> list[Column]:
 
 
 def _pieces(title: str) -> list[str]:
-    """'PATTERN-TYPE' in the lines that it may take: 'PATTERN-' and 'TYPE'."""
+    """Split a title after its hyphens: 'PATTERN-TYPE' gives 'PATTERN-' and 'TYPE'."""
     return title.replace("-", "-\n").split("\n")
 
 
@@ -106,8 +106,8 @@ def _total(widths: Iterable[int]) -> int:
 
 
 def _narrowed(strips: Sequence[_Strip], width: int) -> list[int]:
-    """Widths that fit: titles that are longer than their cells give way first, then sentences, names, and both as far
-    as they must."""
+    """Return column widths that fit. Long titles are narrowed first, then sentences, then names, and then both to their
+    minimum."""
     every = range(len(strips))
     sentences = [index for index in every if strips[index].column.prose]
     names = [index for index in every if not (strips[index].column.prose or strips[index].column.number)]
@@ -138,12 +138,12 @@ def _cells(strip: _Strip, width: int) -> list[str]:
 
 
 def _sign() -> str:
-    """What stands for characters that were left out, in an encoding that may lack the ellipsis."""
+    """Return the ellipsis, or '..' if the encoding of stdout may lack that character."""
     return "…" if (sys.stdout.encoding or "").lower().replace("-", "").startswith("utf") else ".."
 
 
 def drawn(columns: Sequence[Column], rows: Rows) -> str:
-    """The rows as text, numbers to the right."""
+    """Format the rows as text, with numbers aligned to the right."""
     sides = ["right" if column.number else "left" for column in columns]
     tabulate = _tabulate_module(wide=not all(cell.isascii() for row in rows for cell in row))
     text = tabulate.tabulate(rows, tablefmt="plain", colalign=sides, disable_numparse=True)
@@ -151,8 +151,8 @@ def drawn(columns: Sequence[Column], rows: Rows) -> str:
 
 
 def _tabulate_module(*, wide: bool) -> Any:
-    """tabulate, without two modules that take longer to load than the rest of a listing: importlib.metadata, which it
-    asks for its own version, and wcwidth, unless there are characters that may be wide."""
+    """Import tabulate, without two modules that take longer to load than the rest of a listing: importlib.metadata,
+    which it asks for its own version, and wcwidth, unless there are characters that may be wide."""
     if "tabulate" not in sys.modules:
         version_only = {"version": lambda package: "0", "PackageNotFoundError": LookupError}
         with _in_place_of("importlib.metadata", **version_only), _in_place_of("wcwidth"):
@@ -169,7 +169,8 @@ def _tabulate_module(*, wide: bool) -> Any:
 
 @contextmanager
 def _in_place_of(name: str, **content: object) -> Iterator[None]:
-    """A stand-in for a module that is not loaded yet; without content it cannot be imported."""
+    """Replace a module that is not loaded yet with a stub during the block. Without `content`, importing the module
+    fails."""
     if name in sys.modules:
         yield
         return

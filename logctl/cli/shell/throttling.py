@@ -12,8 +12,8 @@ from logctl.client.link import Address
 def announcer(
     progress: output.Progress | None = None, so_far: Callable[[], str] | None = None
 ) -> Callable[[Address, float], None]:
-    """For `Client.on_throttle`: a line for each broker, the first time that it throttles. Where `progress` is shown, it
-    counts the seconds down, after the text of `so_far`."""
+    """Return a callback for `Client.on_throttle` that prints a line when a broker first throttles. Where `progress` is
+    shown, it counts the seconds down, after the text of `so_far`."""
     announced: set[Address] = set()
 
     def announce(address: Address, wait_s: float) -> None:

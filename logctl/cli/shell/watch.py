@@ -46,7 +46,7 @@ def watch(
 
 
 def _look_again(look: Callable[[], View], before: View) -> View:
-    """The next round; a cluster that is away for a moment shows as an empty round with its reason."""
+    """Read the next round. A failure gives an empty view with the error."""
     try:
         return look()
     except LogctlError as error:
@@ -61,7 +61,8 @@ def _redraw(view: View, layout: Layout) -> None:
 
 
 def _beginning(text: str, room: int) -> str:
-    """As many lines as a window has room for: it would show the end of a longer text. A height of 0 is not known."""
+    """Cut the text to `room` lines, so that its beginning stays visible. Nothing is cut if the terminal's height is
+    unknown."""
     lines = text.splitlines(keepends=True)
     if room < 2 or len(lines) <= room:
         return text

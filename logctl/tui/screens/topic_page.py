@@ -144,9 +144,10 @@ def _figures(item: Item, role: str) -> list[Sequence[Span]]:
 
 
 def records_text(figures: Item) -> str:
-    """Compaction leaves gaps between the offsets."""
+    """Format the record count, as an upper bound for a compacted topic."""
     is_limit = bool(figures["records"]) and "compact" in (figures["cleanup_policy"] or "")
-    return "≤" * is_limit + count_text(figures["records"])
+    text = count_text(figures["records"])
+    return f"≤{text}" if is_limit else text
 
 
 def topic_faults(store: ReadingStore, topic: str) -> dict[str, int]:
