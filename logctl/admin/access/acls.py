@@ -104,7 +104,13 @@ class Grant(NamedTuple):
         warnings = (*_doubts(missing), *unmatched_ranges((rule.host for rule in wanted), snapshot))
         for service_warnings in hooks(lambda plugin: plugin.grant_warnings):
             warnings += tuple(service_warnings(missing, present))
-        plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
+        plan = Plan(
+            f"add {_count(missing or self.rules)}",
+            changes=changes,
+            notes=notes,
+            warnings=warnings,
+            cluster_id=snapshot.cluster_id,
+        )
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 
 
@@ -195,7 +201,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
         "acl.grant", f"add {_count(rules)} again", RulesArguments({**arguments, "restores": True}), _risk(rules)
     )
     step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
-    return Plan(f"remove {_count(rules)}", changes, (step,), (), (), cluster_id, _looks(rules))
+    return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), cluster_id=cluster_id, wants=_looks(rules))
 
 
 def granting(rules: Sequence[Rule]) -> Step:

@@ -77,7 +77,8 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
             raise UsageError(
                 f"{folder / request.name}.pem is a {kind} certificate, and cannot be renewed "
                 f"as a {'node' if request.names else 'client'} certificate",
-                f"to renew the existing {kind} certificate, use --{kind} {request.name}; or use another certificate name",
+                f"to renew the existing {kind} certificate, use --{kind} {request.name}; "
+                "or use another certificate name",
             )
     left = [
         request._replace(names=tuple(dict.fromkeys((*before.get(request.name, ()), *request.names))))

@@ -279,7 +279,7 @@ class ChangeQuota(NamedTuple):
         needed = {key: value for key, value in self.changes.items() if limits.get(key) != value}
         notes = tuple(self._already(key) for key in self.changes if key not in needed)
         if not needed:
-            return Plan(title, (), (), notes, (), cluster_id)
+            return Plan(title, notes=notes, cluster_id=cluster_id)
         needed = {key: None if value is None else exact(value) for key, value in needed.items()}
         before = {key: exact(limits[key]) if key in limits else None for key in needed}
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
@@ -287,7 +287,13 @@ class ChangeQuota(NamedTuple):
         if any(needed.values()):
             doubts += tuple(map(str, quota_mismatches(self.subject.parts)))
         return Plan(
-            title, (change,), (step,), notes, doubts, cluster_id, SnapshotRequest(resources=(self.subject.resource,))
+            title,
+            changes=(change,),
+            steps=(step,),
+            notes=notes,
+            warnings=doubts,
+            cluster_id=cluster_id,
+            wants=SnapshotRequest(resources=(self.subject.resource,)),
         )
 
     def _already(self, key: str) -> str:
@@ -335,12 +341,14 @@ class ImportQuotas(NamedTuple):
         changes = tuple(change for plan in plans for change in plan.changes)
         return Plan(
             f"import the quotas of {len(self.quotas)} entities",
-            changes,
-            tuple(step for plan in plans for step in plan.steps),
-            tuple(note for plan in plans for note in plan.notes) or ("no quotas to import were found",) * (not plans),
-            tuple(warning for plan in plans for warning in plan.warnings),
-            snapshot.cluster_id,
-            SnapshotRequest(resources=tuple(change.resource for change in changes)),
+            changes=changes,
+            steps=tuple(step for plan in plans for step in plan.steps),
+            notes=tuple(note for plan in plans for note in plan.notes)
+            if plans
+            else ("no quotas to import were found",),
+            warnings=tuple(warning for plan in plans for warning in plan.warnings),
+            cluster_id=snapshot.cluster_id,
+            wants=SnapshotRequest(resources=tuple(change.resource for change in changes)),
         )
 
 

@@ -92,7 +92,7 @@ class CreateToken(NamedTuple):
             path=path, owner=owner, renewers=renewers, lifetime_ms=lifetime_ms, mechanism=mechanism
         )
         step = Step("token.create", title, arguments)
-        return Plan(title, (Change(resource, None, {"issued": True}),), (step,), wants=self.wants())
+        return Plan(title, changes=(Change(resource, None, {"issued": True}),), steps=(step,), wants=self.wants())
 
 
 class ChangeTokenExpiry(NamedTuple):
@@ -121,7 +121,7 @@ class ChangeTokenExpiry(NamedTuple):
         after = None if (self.verb, self.period_ms) == ("expire", UNSET_MS) else before
         arguments = ExpiryArguments(verb=self.verb, token_id=self.token_id, period_ms=self.period_ms)
         step = Step(f"token.{self.verb}", title, arguments, risk)
-        return Plan(title, (Change(resource, before, after),), (step,), wants=self.wants())
+        return Plan(title, changes=(Change(resource, before, after),), steps=(step,), wants=self.wants())
 
 
 def _unknown(token_id: str) -> OperationFailed:

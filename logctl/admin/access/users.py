@@ -177,7 +177,14 @@ class CreateUser(NamedTuple):
         elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
             warnings += (f"User:{self.name} is in super.users: this user has full access, regardless of ACLs",)
         wants = SnapshotRequest(resources=(resource,))
-        return Plan(f"create user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
+        return Plan(
+            f"create user {self.name}",
+            changes=(change,),
+            steps=(step,),
+            warnings=warnings,
+            cluster_id=snapshot.cluster_id,
+            wants=wants,
+        )
 
 
 class AlterUser(NamedTuple):
@@ -215,7 +222,14 @@ class AlterUser(NamedTuple):
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
         step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
         wants = SnapshotRequest(resources=(resource,))
-        return Plan(f"alter user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
+        return Plan(
+            f"alter user {self.name}",
+            changes=(change,),
+            steps=(step,),
+            warnings=warnings,
+            cluster_id=snapshot.cluster_id,
+            wants=wants,
+        )
 
 
 class DeleteUser(NamedTuple):
@@ -237,14 +251,14 @@ class DeleteUser(NamedTuple):
         snapshot.raise_failure(self.name)
         title = f"delete user {self.name}"
         if self.if_exists and self.name not in users_seen(snapshot):
-            return Plan(title, (), (), (f"user {self.name} does not exist",), (), snapshot.cluster_id)
+            return Plan(title, notes=(f"user {self.name} does not exist",), cluster_id=snapshot.cluster_id)
         user = _existing(snapshot, self.name)
         going = [mechanism for mechanism in user.mechanisms if not self.mechanisms or mechanism in self.mechanisms]
         notes = tuple(
             f"user {self.name} has no {mechanism} password" for mechanism in self.mechanisms if mechanism not in going
         )
         if not going:
-            return Plan(title, (), (), notes, (), snapshot.cluster_id)
+            return Plan(title, notes=notes, cluster_id=snapshot.cluster_id)
         return self._deletion(user, going, notes, snapshot.cluster_id)
 
     def _deletion(self, user: User, going: list[str], notes: tuple[str, ...], cluster_id: str | None) -> Plan:
@@ -257,7 +271,14 @@ class DeleteUser(NamedTuple):
         sentence = f"{what}; the password cannot be restored"
         step = Step("user.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         change = Change(resource, before, after)
-        return Plan(what, (change,), (step,), notes, (), cluster_id, SnapshotRequest(resources=(resource,)))
+        return Plan(
+            what,
+            changes=(change,),
+            steps=(step,),
+            notes=notes,
+            cluster_id=cluster_id,
+            wants=SnapshotRequest(resources=(resource,)),
+        )
 
 
 def _existing(snapshot: Snapshot, name: str) -> User:

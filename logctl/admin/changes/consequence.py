@@ -61,7 +61,7 @@ def consequences_cell(entries: Iterable[ListedConsequence]) -> str | None:
     """Return the consequences as one cell of a listing, or None if there are none."""
     texts = (
         ": ".join(filter(None, (f"{entry['severity']} {entry['kind']}", entry["label"], entry["message"])))
-        + f" ({entry['advice']})" * bool(entry["advice"])
+        + (f" ({entry['advice']})" if entry["advice"] else "")
         for entry in entries
     )
     return "; ".join(texts) or None

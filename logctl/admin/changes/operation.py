@@ -150,12 +150,11 @@ def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> P
     warnings = tuple(warning for plan in plans for warning in plan.warnings)
     return Plan(
         title,
-        changes,
-        steps,
-        (),
-        warnings,
-        cluster_id,
-        SnapshotRequest(resources=tuple(change.resource for change in changes)),
+        changes=changes,
+        steps=steps,
+        warnings=warnings,
+        cluster_id=cluster_id,
+        wants=SnapshotRequest(resources=tuple(change.resource for change in changes)),
     )
 
 

@@ -49,7 +49,7 @@ def _elected(name: str, seen: Mapping[str, Any]) -> str:
 
 def _moved(name: str, seen: Mapping[str, Any]) -> str:
     brokers = seen.get("replicas", seen["brokers"])
-    return f"partition {name} is now on broker{'s' * (len(brokers) != 1)} {', '.join(map(str, brokers))}"
+    return f"partition {name} is now on broker{'s' if len(brokers) != 1 else ''} {', '.join(map(str, brokers))}"
 
 
 def _set_aside(log_dir: str, seen: Mapping[str, Any]) -> str:
@@ -64,7 +64,7 @@ def _throttles_removed(name: str, seen: Mapping[str, Any]) -> str:
     removed, rates = "the throttles of the reassignment are removed", seen.get("remaining")
     if not rates:
         return removed
-    brokers = f"broker{'s' * (len(rates) > 1)} {', '.join(sorted(rates, key=int))}"
+    brokers = f"broker{'s' if len(rates) > 1 else ''} {', '.join(sorted(rates, key=int))}"
     return (
         f"{removed}, but another throttle stays on {brokers} (lowest rate: {rate_text(min(rates.values()))}); "
         "`logctl reassign throttle clear --all` removes it"

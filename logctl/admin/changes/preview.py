@@ -67,7 +67,7 @@ class Preview(NamedTuple):
         the terminal; without one no line is wrapped."""
         blocks = [
             self._heading(width) if self.verdict else "",
-            lines_text(self.consequences, width, _INDENT * bool(self.verdict)),
+            lines_text(self.consequences, width, _INDENT if self.verdict else ""),
             lines_text(self.steps, width),
             *(draw(table.columns, table.rows) + lines_text(below, width) for table, below in self.tables),
             lines_text(self.differences),
@@ -148,7 +148,7 @@ def consequence_lines(
     label_cells = max((len(label) for _, label in groups), default=0) + 2
     lines = []
     for (rank, label), members in sorted(groups.items(), key=lambda item: item[0][0]):
-        blank = " " * (2 + label_cells * bool(label))
+        blank = " " * (2 + label_cells if label else 2)
         shown = members if more is None or len(members) <= _SHOWN + 1 else members[:_SHOWN]
         for index, entry in enumerate(shown):
             is_warning = entry.severity is Severity.WARNING

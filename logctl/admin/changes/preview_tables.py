@@ -75,7 +75,9 @@ def _settings(changes: Sequence[Change]) -> PreviewTable:
             current, new = _readable_pair(setting, old.get(setting), value, f"({unset_value_term(kind)})")
             current = None if change.before is None else current
             rows.append({"resource": subject, "setting": setting, "current": current, "new": new})
-    titles = ["resource"] * (len(covered) > 1) + ["setting"] + ["current"] * any(row["current"] for row in rows)
+    titles = ["resource", "setting"] if len(covered) > 1 else ["setting"]
+    if any(row["current"] for row in rows):
+        titles.append("current")
     return PreviewTable(_columns([*titles, "new"]), rows, covered)
 
 

@@ -57,7 +57,7 @@ def _effects(change: Change) -> Iterable[str]:
     elif after["uploads"] and not before["uploads"]:
         yield f"resume the uploads of topic {topic} to remote storage"
     if names := [name for name, value in after["configs"].items() if value != before["configs"][name]]:
-        yield f"restore the previous value{'s' * (len(names) > 1)} of {', '.join(names)} on topic {topic}"
+        yield f"restore the previous value{'s' if len(names) > 1 else ''} of {', '.join(names)} on topic {topic}"
 
 
 def _limit(text: str | None) -> float:

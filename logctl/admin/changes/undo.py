@@ -53,12 +53,14 @@ class TakeBack(NamedTuple):
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
-            tuple(_turned_round(change, state_of(snapshot, change.resource), self.record) for change in changes),
-            tuple(_undo_step(plan, step) for step in kept),
-            () if steps else (f"plan {self.record.plan_id} has nothing to undo",),
-            tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
-            plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
-            plan.wants,
+            changes=tuple(
+                _turned_round(change, state_of(snapshot, change.resource), self.record) for change in changes
+            ),
+            steps=tuple(_undo_step(plan, step) for step in kept),
+            notes=() if steps else (f"plan {self.record.plan_id} has nothing to undo",),
+            warnings=tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
+            cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
+            wants=plan.wants,
         )
         undo = with_range_warnings(undo, snapshot)
         return (

@@ -417,7 +417,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     if worst == "ok":
         reason = "the group has read all records" if not any(lags) else "the group keeps up with new records"
     elif alike > 1:
-        reason += f" (and {alike - 1} more partition{'s' * (alike > 2)})"
+        reason += f" (and {alike - 1} more partition{'s' if alike > 2 else ''})"
     never = any(verdict.never for _, verdict in judged)
     undecided = (verdict for (_, verdict), lag in zip(judged, lags, strict=True) if lag and verdict.word is None)
     has_estimate = not never and all(verdict.catch_up_s is not None for verdict in undecided)

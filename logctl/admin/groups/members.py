@@ -120,7 +120,14 @@ class RemoveMembers(NamedTuple):
             changes.append(Change(resource, state, None))
             steps.append(Step("member.remove", sentence, arguments, Risk.DISRUPTIVE, (resource,)))
         notes = () if steps else (f"group {self.group} has no members",)
-        return Plan(title, tuple(changes), tuple(steps), notes, (), snapshot.cluster_id, self.wants())
+        return Plan(
+            title,
+            changes=tuple(changes),
+            steps=tuple(steps),
+            notes=notes,
+            cluster_id=snapshot.cluster_id,
+            wants=self.wants(),
+        )
 
     def _chosen(self) -> list[Member]:
         return [

@@ -167,7 +167,9 @@ class CloneOffsets(NamedTuple):
         if is_live(source):
             warnings += (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
         wants = SnapshotRequest(resources=(group_resource(self.target),))
-        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, wants)
+        return Plan(
+            title, changes=(change,), steps=(step,), warnings=warnings, cluster_id=snapshot.cluster_id, wants=wants
+        )
 
     def _includes(self, topic: str) -> bool:
         everything = not (self.topics or self.patterns)
@@ -233,7 +235,9 @@ class DeleteOffsets(NamedTuple):
             _arguments(self.group, kind, dict.fromkeys(gone)), Risk.DESTRUCTIVE, (resource,),
             None if kind == SHARE else undo,
         )  # fmt: skip
-        return Plan(title, (change,), (step,), notes, (), snapshot.cluster_id, self.wants())
+        return Plan(
+            title, changes=(change,), steps=(step,), notes=notes, cluster_id=snapshot.cluster_id, wants=self.wants()
+        )
 
     def _includes(self, at: TopicPartition) -> bool:
         return not self.scope or any(
@@ -293,7 +297,14 @@ class DeleteGroups(NamedTuple):
             brief = {"type": state["type"], "state": state["state"], "offsets": dict(state["offsets"])}
             changes.append(Change(group_resource(name), brief, None))
             steps.append(_deletion(name, state))
-        return Plan(title, tuple(changes), tuple(steps), tuple(notes), (), snapshot.cluster_id, self.wants())
+        return Plan(
+            title,
+            changes=tuple(changes),
+            steps=tuple(steps),
+            notes=tuple(notes),
+            cluster_id=snapshot.cluster_id,
+            wants=self.wants(),
+        )
 
 
 def _deletion(name: str, state: Mapping[str, Any]) -> Step:

@@ -143,8 +143,14 @@ class ResetGroups(NamedTuple):
             steps.append(step)
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         return Plan(
-            title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), snapshot.cluster_id, wants
-        )  # fmt: skip
+            title,
+            changes=tuple(changes),
+            steps=tuple(steps),
+            notes=tuple(notes),
+            warnings=tuple(warnings),
+            cluster_id=snapshot.cluster_id,
+            wants=wants,
+        )
 
     def wanted(self, name: str, state: State) -> tuple[dict[TopicPartition, int], list[str]]:
         """Return the group's target offset in every selected partition, and warnings where the request cannot be

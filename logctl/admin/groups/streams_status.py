@@ -45,9 +45,10 @@ class TopologyStatus(NamedTuple):
 
 def topology_change_advice(group: str) -> str:
     """Return how a streams group comes to accept another topology."""
+    separator = ["--"] if group.startswith("-") else []
 
     def command(verb: str, *names: str) -> str:
-        return f"`{shell_words.join(['logctl', 'group', verb, *['--'] * group.startswith('-'), *names])}`"
+        return f"`{shell_words.join(['logctl', 'group', verb, *separator, *names])}`"
 
     copy = f"{group}-offsets"
     return (

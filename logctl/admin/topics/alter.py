@@ -44,12 +44,12 @@ class AlterTopic(NamedTuple):
         changed = [plan for plan in plans if plan.steps]
         return Plan(
             f"alter topic {self.name}",
-            self._change(changed),
-            tuple(step for plan in changed for step in plan.steps),
-            tuple(note for plan in plans for note in plan.notes),
-            tuple(warning for plan in plans for warning in plan.warnings),
-            snapshot.cluster_id,
-            SnapshotRequest((self.name,), configs=bool(self.settings)),
+            changes=self._change(changed),
+            steps=tuple(step for plan in changed for step in plan.steps),
+            notes=tuple(note for plan in plans for note in plan.notes),
+            warnings=tuple(warning for plan in plans for warning in plan.warnings),
+            cluster_id=snapshot.cluster_id,
+            wants=SnapshotRequest((self.name,), configs=bool(self.settings)),
         )
 
     def _parts(self) -> list[Operation]:

@@ -77,13 +77,13 @@ class CombinedOperation(NamedTuple):
         plans = [operation.plan(snapshot) for operation in self.operations]
         return Plan(
             self.title,
-            tuple(change for plan in plans for change in plan.changes),
-            tuple(step for plan in plans for step in plan.steps),
-            tuple(note for plan in plans for note in plan.notes),
-            tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
-            snapshot.cluster_id,
-            merged([plan.wants for plan in plans if plan.steps]),
-            tuple(line for plan in plans for line in plan.summary),
+            changes=tuple(change for plan in plans for change in plan.changes),
+            steps=tuple(step for plan in plans for step in plan.steps),
+            notes=tuple(note for plan in plans for note in plan.notes),
+            warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
+            cluster_id=snapshot.cluster_id,
+            wants=merged([plan.wants for plan in plans if plan.steps]),
+            summary=tuple(line for plan in plans for line in plan.summary),
         )
 
 
@@ -135,7 +135,14 @@ class CreateTopic(NamedTuple):
         )
         step = Step("topic.create", self._sentence(), self._arguments(), about=(there,), undo=back)
         warnings = tuple(self._warnings(snapshot))
-        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants()._replace(resources=()))
+        return Plan(
+            title,
+            changes=(change,),
+            steps=(step,),
+            warnings=warnings,
+            cluster_id=snapshot.cluster_id,
+            wants=self.wants()._replace(resources=()),
+        )
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -164,7 +171,12 @@ class CreateTopic(NamedTuple):
             for key, value in self.configs.items()
             if not same_value(key, snapshot.types.get(key, "unknown"), state["configs"].get(key), value)
         ]
-        return Plan(title, (), (), (f"topic {self.name} already exists",), tuple(differences), snapshot.cluster_id)
+        return Plan(
+            title,
+            notes=(f"topic {self.name} already exists",),
+            warnings=tuple(differences),
+            cluster_id=snapshot.cluster_id,
+        )
 
     def _after(self) -> dict[str, Any]:
         after: dict[str, Any] = {}
@@ -296,7 +308,14 @@ class AddPartitions(NamedTuple):
         )
         effect = _LOST_BY_GROWTH.get(self.name, remapped)
         warning = f"{effect}, and partitions cannot be removed"
-        return Plan(title, (change,), (step,), (), (warning,), snapshot.cluster_id, SnapshotRequest((self.name,)))
+        return Plan(
+            title,
+            changes=(change,),
+            steps=(step,),
+            warnings=(warning,),
+            cluster_id=snapshot.cluster_id,
+            wants=SnapshotRequest((self.name,)),
+        )
 
     def _check_growth(self, have: int) -> None:
         if have > self.total:
@@ -359,15 +378,15 @@ class DeleteTopics(NamedTuple):
             raise _not_ours(next(topic.name for topic in chosen if topic.internal))
         return Plan(
             self._title(present),
-            tuple(Change(Resource("topic", topic.name), _brief(topic), None) for topic in present),
-            tuple(_deletion(topic) for topic in present),
-            (*(f"topic {name} does not exist" for name in absent), *self._spared(chosen, present)),
-            (
+            changes=tuple(Change(Resource("topic", topic.name), _brief(topic), None) for topic in present),
+            steps=tuple(_deletion(topic) for topic in present),
+            notes=(*(f"topic {name} does not exist" for name in absent), *self._spared(chosen, present)),
+            warnings=(
                 *(finding.sentence for finding in findings),
                 *(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
             ),
-            snapshot.cluster_id,
-            SnapshotRequest(tuple(topic.name for topic in present)),
+            cluster_id=snapshot.cluster_id,
+            wants=SnapshotRequest(tuple(topic.name for topic in present)),
         )
 
     @property

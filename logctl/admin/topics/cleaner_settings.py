@@ -329,4 +329,12 @@ class CloseTriggers(NamedTuple):
             ]
         notes = () if steps else ("no topic settings changed by `logctl compact trigger` need to be restored",)
         title = "restore compaction settings"
-        return Plan(title, tuple(changes), tuple(steps), notes, tuple(warnings), snapshot.cluster_id, self.wants())
+        return Plan(
+            title,
+            changes=tuple(changes),
+            steps=tuple(steps),
+            notes=notes,
+            warnings=tuple(warnings),
+            cluster_id=snapshot.cluster_id,
+            wants=self.wants(),
+        )

@@ -299,7 +299,9 @@ class TriggerCompaction(NamedTuple):
         if self.has_request:
             sentence = f"compact {counted(len(self.places), 'partition')} now"
             step = Step(_TRIGGER, sentence, TriggerArguments(places=partitions, waits=self.waits))
-            return Plan(f"compact {what}", stays, (step,), (), (), snapshot.cluster_id, self.wants())
+            return Plan(
+                f"compact {what}", changes=stays, steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants()
+            )
         temporary = ", ".join(f"{name}={value}" for name, value in TEMPORARY.items())
         sentence = f"set {temporary} on {what}, wait for the log cleaner, and restore the settings"
         before = {name: operator_settings(own, self.left_open.get(name)) for name, own in self.settings.items()}
@@ -316,7 +318,14 @@ class TriggerCompaction(NamedTuple):
             if before[name] == TEMPORARY
         ]
         warnings.append("if this command is killed, run `logctl compact restore` to restore the topic settings")
-        return Plan(f"compact {what}", changes, (step,), (), tuple(warnings), snapshot.cluster_id, self.wants())
+        return Plan(
+            f"compact {what}",
+            changes=changes,
+            steps=(step,),
+            warnings=tuple(warnings),
+            cluster_id=snapshot.cluster_id,
+            wants=self.wants(),
+        )
 
 
 def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | RunningAction:

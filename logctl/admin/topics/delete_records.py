@@ -107,14 +107,16 @@ class Trim(NamedTuple):
         steps = [_with_policy(step, compacted[name].own) if name in compacted else step for name, step in trims.items()]
         return Plan(
             title,
-            tuple(Change(_log(place), {"start": seen["start"]}, {"start": cut}) for place, (cut, seen) in cuts.items()),
-            (*steps, *(restoring_step(name, topic) for name, topic in compacted.items())),
-            tuple(so)
+            changes=tuple(
+                Change(_log(place), {"start": seen["start"]}, {"start": cut}) for place, (cut, seen) in cuts.items()
+            ),
+            steps=(*steps, *(restoring_step(name, topic) for name, topic in compacted.items())),
+            notes=tuple(so)
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
-            _emptied([place for place, (cut, seen) in cuts.items() if cut == seen["end"]]),
-            snapshot.cluster_id,
-            SnapshotRequest(tuple(compacted), resources=tuple(map(_log, cuts))),
+            warnings=_emptied([place for place, (cut, seen) in cuts.items() if cut == seen["end"]]),
+            cluster_id=snapshot.cluster_id,
+            wants=SnapshotRequest(tuple(compacted), resources=tuple(map(_log, cuts))),
         ).with_implied_changes()
 
 

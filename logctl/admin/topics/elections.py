@@ -90,12 +90,11 @@ class Elect(NamedTuple):
         resources = tuple(_resource(place) for place in elected)
         return Plan(
             title,
-            tuple(self._change(place, partition) for place, partition in elected.items()),
-            (self._step(list(elected)),),
-            (),
-            warnings + self._warnings(list(elected)),
-            snapshot.cluster_id,
-            SnapshotRequest(resources=resources),
+            changes=tuple(self._change(place, partition) for place, partition in elected.items()),
+            steps=(self._step(list(elected)),),
+            warnings=warnings + self._warnings(list(elected)),
+            cluster_id=snapshot.cluster_id,
+            wants=SnapshotRequest(resources=resources),
         )
 
     def _chosen(self, snapshot: Snapshot) -> dict[TopicPartition, Partition]:
