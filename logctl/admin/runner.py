@@ -1,9 +1,9 @@
 """One change from its plan to its verification, for every front end: nothing here prints or asks.
 
-    run = plan_change(session, operation)       or `take_up` what is left of a plan that was begun or kept in a file
+    run = plan_change(session, operation)       or `resume_plan` what is left of a plan that was begun or kept in a file
     run.plan                                    the steps that are left, to be shown
-    run.rehearse()                              has the cluster check them
-    run.ruling(answer)                          what must be confirmed, if anything
+    run.validate()                              has the cluster check them
+    run.guard_decision(answer)                          what must be confirmed, if anything
     for event in run.events(answer): ...        executes and verifies
 
 `cancel` may be called from another thread. No further step is begun then, and the one under way is not waited for; the
@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, raise_refusal
-from logctl.admin.changes.guard import Facts, GuardVerdict, Ruling, rule
+from logctl.admin.changes.guard import Facts, GuardDecision, GuardVerdict, rule
 from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
 
 
-class Answer(NamedTuple):
+class Confirmation(NamedTuple):
     """The operator's confirmation of the change: `yes`, or the `name` that a guarded context asks for. `can_ask`: there
     is a terminal for questions."""
 
@@ -68,7 +68,7 @@ class ChangeRun:
         self._left = left
         self._was_asked = False
 
-    def rehearse(self) -> None:
+    def validate(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
         raise_refusal(self.whole_plan, self.session, self._left)
         self.assess()
@@ -81,20 +81,20 @@ class ChangeRun:
             consequences = consequences_of(self.plan, self.session, warnings_only=warnings_only)
             self.plan = self.plan._replace(consequences=consequences)
 
-    def ruling(self, answer: Answer) -> Ruling:
+    def guard_decision(self, answer: Confirmation) -> GuardDecision:
         """Whether the change may run, must be confirmed first, or is refused."""
-        found = ruling(self.session, self.plan, answer)
-        self._was_asked |= found.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
-        return found
+        decision = guard_decision(self.session, self.plan, answer)
+        self._was_asked |= decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
+        return decision
 
-    def events(self, answer: Answer) -> Generator[Event, None, None]:
+    def events(self, answer: Confirmation) -> Generator[Event, None, None]:
         """Execute the steps and verify them, yielding what happens. Raises Declined when the answer does not confirm
         them, Cancelled after `cancel`, and otherwise as `execute`."""
         session = self.session
         if session.deadline.cancelled:
             raise Cancelled("the operation was cancelled; nothing was changed")
         if self.plan.steps:
-            refuse(self.ruling(answer._replace(can_ask=False)))
+            refuse(self.guard_decision(answer._replace(can_ask=False)))
         if self._was_asked:
             session.deadline.renew()  # the time that the operator took for the answer does not count
         recorder = self._recorder()
@@ -109,7 +109,7 @@ class ChangeRun:
                 raise Cancelled("the operation was cancelled; nothing was changed") from error
             raise
 
-    def start(self, answer: Answer) -> dict[Resource, LogctlError]:
+    def start(self, answer: Confirmation) -> dict[Resource, LogctlError]:
         """Execute the steps until the cluster goes on by itself, and leave it at that. Returns the cluster's refusals
         until then; raises as `events` for any other failure."""
         events = self.events(answer)
@@ -181,7 +181,9 @@ def _with_checked_moves(run: ChangeRun) -> ChangeRun:
     return run
 
 
-def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED, done: Iterable[int] = ()) -> ChangeRun:
+def resume_plan(
+    session: Session, plan: Plan, source: str, origin: Origin = UNNAMED, done: Iterable[int] = ()
+) -> ChangeRun:
     """What is left of a plan that was made earlier; `done` are the steps known to be done, and `source` names the plan
     in messages.
 
@@ -210,7 +212,7 @@ def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: It
 
 def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
     """What is left of a plan of the journal. Nothing is left of a plan that ended as done, even if the old state is
-    back. Raises as `take_up`."""
+    back. Raises as `resume_plan`."""
     from logctl.admin.changes.history import DONE
 
     plan, source = record.plan(), f"plan {record.plan_id}"
@@ -228,7 +230,7 @@ def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline
     return tuple(map(finding_text, checks.find(cluster, names, deadline)))
 
 
-def ruling(session: Session, plan: Plan, answer: Answer) -> Ruling:
+def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardDecision:
     """The guard's decision about a plan in this session. Raises UsageError if an empty variable has led to the default
     cluster."""
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
@@ -245,7 +247,7 @@ def _changes_named_service(session: Session, plan: Plan) -> bool:
     return plan.services.keys() <= overriding_urls(session.target).keys()
 
 
-def facts(level: str, context: str | None, expected_cluster_id: str | None, answer: Answer) -> Facts:
+def facts(level: str, context: str | None, expected_cluster_id: str | None, answer: Confirmation) -> Facts:
     """What the guard's decision rests on, with what the environment says."""
     return Facts(
         level=level,
@@ -258,10 +260,10 @@ def facts(level: str, context: str | None, expected_cluster_id: str | None, answ
     )
 
 
-def refuse(found: Ruling) -> None:
+def refuse(decision: GuardDecision) -> None:
     """Raises Declined for a ruling that refuses."""
-    if found.verdict is GuardVerdict.REFUSE:
-        raise Declined(found.sentence, found.hint)
+    if decision.verdict is GuardVerdict.REFUSE:
+        raise Declined(decision.sentence, decision.hint)
 
 
 def _journalled_command(command: str) -> str:
@@ -273,6 +275,6 @@ def _journalled_command(command: str) -> str:
 
 def _only(plan: Plan, left: Remaining) -> Plan:
     return plan._replace(
-        changes=tuple(one for one in plan.changes if one.resource not in left.settled),
+        changes=tuple(change for change in plan.changes if change.resource not in left.settled),
         steps=tuple(plan.steps[number] for number in left.steps),
     )

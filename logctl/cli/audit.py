@@ -148,14 +148,14 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     Example:
       logctl audit undo last --dry-run
     """
-    from logctl.admin.changes.undo import TakeBack
+    from logctl.admin.changes.undo import UndoPlan
     from logctl.cli.shell.change import change
     from logctl.cli.shell.session import connected
 
     record = _history().to_undo(required(plan_id, UNNAMED))
     record.refuse_unsettled("undone")
     with connected(_target(call.target, record), call.timeout) as session:
-        return change(session, TakeBack(record), call.flags, undoes=record.plan_id)
+        return change(session, UndoPlan(record), call.flags, undoes=record.plan_id)
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------

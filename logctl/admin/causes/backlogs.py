@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.causes.evidence import Backlog
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import FEW, GroupLag, PartitionLag, look_into
+from logctl.admin.groups.lag import TIME_LAG_PARTITIONS_MAX, GroupLag, PartitionLag, add_time_lag
 from logctl.admin.groups.lag_monitor import LagMonitor
 from logctl.admin.groups.lag_verdict import SEVERITY, LagVerdict
 from logctl.admin.groups.streams_status import is_unready
@@ -73,8 +73,10 @@ class BacklogReader:
         new.sort(key=lambda pair: (-SEVERITY[pair[1].word], -(pair[0].lag or 0)))
         read_all = set()
         if new:
-            sample = next(iter(groups.values()))._replace(partitions=tuple(entry for entry, _ in new[:FEW]))
-            for entry in look_into(cluster, [sample], True, {}, deadline)[0].partitions:
+            sample = next(iter(groups.values()))._replace(
+                partitions=tuple(entry for entry, _ in new[:TIME_LAG_PARTITIONS_MAX])
+            )
+            for entry in add_time_lag(cluster, [sample], True, {}, deadline)[0].partitions:
                 if entry.read_all:
                     read_all.add(_position(entry))
                 elif entry.oldest_offset is not None:

@@ -111,7 +111,7 @@ def action_named(name: str) -> Action:
     return known[verb]
 
 
-def rehearse(plan: Plan, session: Session, left: Remaining | None = None) -> Iterator[Event]:
+def validate(plan: Plan, session: Session, left: Remaining | None = None) -> Iterator[Event]:
     """Have the cluster check the steps (all, or those that are `left`) without doing them, where it can; yields what it
     would refuse. A step about what an earlier one will have changed cannot be checked yet, and is passed over.
 
@@ -122,7 +122,7 @@ def rehearse(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
         step = plan.steps[number]
         resources = about(plan, step)
         if changed.isdisjoint(resources):
-            for resource, error in _rehearsed(number, step, session).items():
+            for resource, error in _validate_step(number, step, session).items():
                 if error is not None:
                     yield ItemFailed(resource, error)
         changed.update(resources)
@@ -131,13 +131,13 @@ def rehearse(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
 def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -> None:
     """Validate the plan, and raise the first error with which the cluster would refuse a step."""
     session.cluster.skipped_validation = ""
-    for event in rehearse(plan, session, left):
+    for event in validate(plan, session, left):
         if isinstance(event, ItemFailed):
             raise event.error
     warn_if_unvalidated(session.cluster)
 
 
-def _rehearsed(number: int, step: Step, session: Session) -> Outcomes:
+def _validate_step(number: int, step: Step, session: Session) -> Outcomes:
     try:
         outcomes = action_named(step.action)(session, step.arguments, True)
         return {} if isinstance(outcomes, Generator) else outcomes

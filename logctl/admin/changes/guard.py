@@ -34,7 +34,7 @@ class GuardVerdict(Enum):
     REFUSE = "refuse"
 
 
-class Ruling(NamedTuple):
+class GuardDecision(NamedTuple):
     """The verdict; `sentence` and `hint` of a refusal; `name`: what must be typed where the verdict is ASK_NAME."""
 
     verdict: GuardVerdict
@@ -60,26 +60,26 @@ class Facts(NamedTuple):
     expected_cluster_id: str | None = None
 
 
-def rule(plan: Plan, facts: Facts) -> Ruling:
+def rule(plan: Plan, facts: Facts) -> GuardDecision:
     """Decide whether the plan may run, needs a confirmation, or is refused."""
     refusal = _forbidden(plan, facts)
     if refusal is not None:
         return refusal
     name = name_of(plan, facts.context)
     if facts.confirmed is not None:
-        return Ruling(GuardVerdict.GO) if facts.confirmed == name else _wrong_name(plan, facts.confirmed, name)
+        return GuardDecision(GuardVerdict.GO) if facts.confirmed == name else _wrong_name(plan, facts.confirmed, name)
     risky = plan.risk is not Risk.SAFE
     if facts.level == TYPE_NAME and risky:
         if facts.interactive:
-            return Ruling(GuardVerdict.ASK_NAME, name=name)
+            return GuardDecision(GuardVerdict.ASK_NAME, name=name)
         sentence = f"cannot {plan.title} without --confirm; -y is not enough for this change"
-        return Ruling(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
+        return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
     if facts.yes or (facts.level == NONE and not risky):
-        return Ruling(GuardVerdict.GO)
+        return GuardDecision(GuardVerdict.GO)
     if facts.interactive:
-        return Ruling(GuardVerdict.ASK)
+        return GuardDecision(GuardVerdict.ASK)
     sentence = f"cannot {plan.title} without a confirmation, and there is no terminal for the prompt"
-    return Ruling(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", "add -y to confirm")
+    return GuardDecision(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", "add -y to confirm")
 
 
 def name_of(plan: Plan, context: str | None) -> str:
@@ -98,14 +98,14 @@ def _short(resource: Resource) -> str:
     return resource.name.partition(separator)[0] if separator else resource.name
 
 
-def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
+def _forbidden(plan: Plan, facts: Facts) -> GuardDecision | None:
     if facts.read_only:
         sentence = f"cannot {plan.title}: LOGCTL_READ_ONLY=1 refuses every change"
-        return Ruling(GuardVerdict.REFUSE, sentence, "unset LOGCTL_READ_ONLY to allow changes")
+        return GuardDecision(GuardVerdict.REFUSE, sentence, "unset LOGCTL_READ_ONLY to allow changes")
     expected, actual = facts.expected_cluster_id, plan.cluster_id
     if expected is not None and actual != expected:
         connected = f"cluster {actual}" if actual else "a cluster without an id"
-        return Ruling(
+        return GuardDecision(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(facts)} expects cluster {expected}, but is connected to {connected}",
             "run `logctl cluster info` to check which cluster the context's addresses reach",
@@ -113,7 +113,7 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
     if facts.level not in (NONE, CONFIRM, TYPE_NAME):
         unknown = f" because its protection level, --guard {facts.level!r}, is unknown to this logctl"
         known = "" if facts.level == READ_ONLY else unknown
-        return Ruling(
+        return GuardDecision(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(facts)} is read-only{known}",
             "run `logctl context show` to see the context's guard (its protection against changes)",
@@ -121,9 +121,9 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
     return None
 
 
-def _wrong_name(plan: Plan, given: str, name: str) -> Ruling:
+def _wrong_name(plan: Plan, given: str, name: str) -> GuardDecision:
     sentence = f"cannot {plan.title}: --confirm {given} does not match the name to confirm, which is {name}"
-    return Ruling(GuardVerdict.REFUSE, sentence)
+    return GuardDecision(GuardVerdict.REFUSE, sentence)
 
 
 def _context(facts: Facts) -> str:

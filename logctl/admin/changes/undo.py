@@ -21,7 +21,7 @@ from logctl.common.errors import OperationFailed
 from logctl.security.secrets import concealed
 
 
-class TakeBack(NamedTuple):
+class UndoPlan(NamedTuple):
     """Undo what was done of a plan in the journal."""
 
     record: JournalledPlan
@@ -41,7 +41,7 @@ class TakeBack(NamedTuple):
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
         refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")
         sent = [number for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
-        there = self._to_take_back(plan, sent, snapshot)
+        there = self._resources_to_undo(plan, sent, snapshot)
         steps = [plan.steps[number] for number in reversed(sent) if there.intersection(about(plan, plan.steps[number]))]
         gone = _nodes_gone(steps)
         hopeless = [(step, reason) for step in steps if (reason := _undo_obstacle(step, gone))]
@@ -54,7 +54,7 @@ class TakeBack(NamedTuple):
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
             changes=tuple(
-                _turned_round(change, state_of(snapshot, change.resource), self.record) for change in changes
+                _reversed_change(change, state_of(snapshot, change.resource), self.record) for change in changes
             ),
             steps=tuple(_undo_step(plan, step) for step in kept),
             notes=() if steps else (f"plan {self.record.plan_id} has nothing to undo",),
@@ -69,7 +69,7 @@ class TakeBack(NamedTuple):
             else undo
         )
 
-    def _to_take_back(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
+    def _resources_to_undo(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
         touched = {resource for number in sent for resource in about(plan, plan.steps[number])}
         there = plan._replace(changes=tuple(change for change in plan.changes if change.resource in touched))
         states = standings(there, snapshot)
@@ -157,7 +157,7 @@ def _undo_step(plan: Plan, step: Step) -> Step:
     return Step(back.action, back.sentence, back.arguments, back.risk, about(plan, step), redo, step.gates)
 
 
-def _turned_round(change: Change, seen: State, record: JournalledPlan) -> Change:
+def _reversed_change(change: Change, seen: State, record: JournalledPlan) -> Change:
     if seen is None or change.after is None:
         return Change(change.resource, seen, change.before)
     now = _only(seen, change.after)

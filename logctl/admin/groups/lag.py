@@ -3,15 +3,15 @@
 Theory of operation
 -------------------
 Each coordinator gets one request for the offsets of all its groups, each leader one for the first and last offsets of
-all partitions (see `partition_edges`). The end is the last stable offset, because a read_committed consumer reads no
-further: records behind an open transaction are no lag yet. They are counted apart (`held_back`), because a
-read_uncommitted consumer still has to read them, and the transaction is named. A partition without a commit has no lag,
-and neither has one whose end is unknown; both are None, never 0.
+all partitions (see `client/admin/partition_offsets.py`). The end is the last stable offset, because a read_committed
+consumer reads no further: records behind an open transaction are no lag yet. They are counted apart (`held_back`),
+because a read_uncommitted consumer still has to read them, and the transaction is named. A partition without a commit
+has no lag, and neither has one whose end is unknown; both are None, never 0.
 
-Two things take a look at the records themselves (`record_glance`), one Fetch per leader and a batch for each partition
-that lags: the age of the oldest unread record, and whether there is one at all, for what lies between the commit and
-the end may be nothing but control batches. `times` says when to look. Where the ages are not read, a `MarkerFilter`
-answers the second question alone, for any number of partitions.
+Two things take a look at the records themselves (`admin/records/sample.py`), one Fetch per leader and a batch for each
+partition that lags: the age of the oldest unread record, and whether there is one at all, for what lies between the
+commit and the end may be nothing but control batches. `times` says when to look. Where the ages are not read, a
+`MarkerFilter` answers the second question alone, for any number of partitions.
 
 Share groups have no commits. They begin at a start offset, and newer clusters report their lag themselves, because
 records behind the start may be finished already. The leaders of logctl also report each partition's window. The
@@ -49,8 +49,8 @@ if TYPE_CHECKING:
     from logctl.admin.records.sample import Span
     from logctl.admin.transactions.open import OpenTransaction
 
-FEW: Final = 200
-"""So many lagging partitions are looked into without being asked to."""
+TIME_LAG_PARTITIONS_MAX: Final = 200
+"""Up to this number of lagging partitions, the time lag is read by default."""
 
 Entries = dict[str, list[Any]]
 """Topic -> its partitions in the response."""
@@ -189,16 +189,16 @@ def lag_of_groups(
     """
     coordinators = Coordinators(cluster)
     groups, failures = _groups(coordinators, selection, deadline)
-    learnt = _Learnt(cluster, failures, deadline)
+    metadata = _TopicMetadata(cluster, failures, deadline)
     if topics is not None:
-        learnt.restrict(topics)
-    positions = positions_of(coordinators, groups, failures, deadline, learnt)
+        metadata.restrict(topics)
+    positions = positions_of(coordinators, groups, failures, deadline, metadata)
     readers = {name: _readers(groups[name]) for name in positions}
     if topics is not None:
         positions, readers = _of_topics(positions, readers, set(topics))
         positions = {name: held for name, held in positions.items() if held or readers[name] or keeps_all}
     wanted = _wanted(positions, readers)
-    learnt.topics(wanted)
+    metadata.topics(wanted)
     statuses = read_statuses(cluster, groups, deadline)
     reports = share_reports(cluster, (name for name in positions if groups[name].kind == SHARE), deadline)
     ends = edges(cluster, wanted, deadline)
@@ -209,8 +209,8 @@ def lag_of_groups(
         else _lag(groups[name], positions.pop(name), readers[name], ends, cluster, statuses.get(name, ()))
         for name in sorted(positions)
     ]
-    looked_into = look_into(cluster, lags, times, failures, deadline)
-    lags = _without_markers(cluster, lags, markers, deadline) if markers and looked_into is lags else looked_into
+    timed = add_time_lag(cluster, lags, times, failures, deadline)
+    lags = _without_markers(cluster, lags, markers, deadline) if markers and timed is lags else timed
     if times is not False:
         lags = _with_transactions(cluster, lags, deadline)
     return FoundGroups(lags, failures, cluster.cluster_id)
@@ -289,17 +289,17 @@ def positions_of(
     groups: Mapping[str, Group],
     failures: dict[str, LogctlError],
     deadline: Deadline,
-    learnt: _Learnt | None = None,
+    metadata: _TopicMetadata | None = None,
 ) -> dict[str, Entries]:
     """Fetch the committed offsets, or a share group's start offsets, as response entries by group and topic. Errors are
     added to `failures`."""
     cluster = coordinators.cluster
     shares = [name for name, group in groups.items() if group.kind == SHARE]
     others = [name for name, group in groups.items() if group.kind != SHARE]
-    learnt = learnt or _Learnt(cluster, failures, deadline)
-    fetched = fetch_entries(coordinators, others, deadline, needed=learnt.partitions or ())
+    metadata = metadata or _TopicMetadata(cluster, failures, deadline)
+    fetched = fetch_entries(coordinators, others, deadline, needed=metadata.partitions or ())
     failures.update(fetched.failures)
-    positions = _named(cluster, fetched.found, learnt)
+    positions = _named(cluster, fetched.found, metadata)
     if shares and newest(cluster, "DescribeShareGroupOffsets", deadline) < 0:
         failures.update(dict.fromkeys(shares, lacking("DescribeShareGroupOffsets")))
     elif shares:
@@ -309,7 +309,7 @@ def positions_of(
     return positions
 
 
-class _Learnt:
+class _TopicMetadata:
     """The topics whose leaders were asked for in this look, each once, by name or by identifier. `partitions`:
     the only ones that the look is about; None if it is about all."""
 
@@ -342,12 +342,12 @@ class _Learnt:
                 self._failures[f"topic {name}"] = refusal(f"topic {name}", topic.error_code)
 
 
-def _named(cluster: Cluster, by_group: Mapping[str, Any], learnt: _Learnt) -> dict[str, Entries]:
+def _named(cluster: Cluster, by_group: Mapping[str, Any], metadata: _TopicMetadata) -> dict[str, Entries]:
     """Return each group's committed offsets by topic name, resolving topic ids. Deleted topics are left out."""
     ids = {topic.topic_id for topics in by_group.values() for topic in topics if not topic.name}
     known = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
-    if learnt.partitions is None and not ids.issubset(known):
-        learnt.ids(ids.difference(known))
+    if metadata.partitions is None and not ids.issubset(known):
+        metadata.ids(ids.difference(known))
         known = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
     return {
         group: {
@@ -377,14 +377,14 @@ def _lag(
     rows: list[PartitionLag] = []
     without = by_topic(place for place in readers if place in cluster.leaders)
     for topic in sorted({*topics, *without}):
-        edge = _Edge(ends, topic)
+        offsets = _TopicOffsets(ends, topic)
         entries = topics.get(topic, ())
         member = {number: held for (name, number), held in readers.items() if name == topic} if readers else {}
-        of_topic = [_row(topic, entry, edge, member) for entry in entries]
+        of_topic = [_row(topic, entry, offsets, member) for entry in entries]
         if topic in without:
             committed = {entry.partition_index for entry in entries}
             of_topic += [
-                PartitionLag(topic, number, None, -1, "", *edge.of(number), member.get(number))
+                PartitionLag(topic, number, None, -1, "", *offsets.of(number), member.get(number))
                 for number in without[topic]
                 if number not in committed
             ]
@@ -393,7 +393,7 @@ def _lag(
     return GroupLag(group, tuple(rows), statuses)
 
 
-class _Edge:
+class _TopicOffsets:
     """Where the partitions of one topic begin and end."""
 
     __slots__ = ("_end", "_first", "_stable")
@@ -412,9 +412,9 @@ def _at(offsets: list[int | None], number: int) -> int | None:
     return offsets[number] if number < len(offsets) else None
 
 
-def _row(topic: str, entry: Any, edge: _Edge, member: Mapping[int, Member]) -> PartitionLag:
+def _row(topic: str, entry: Any, offsets: _TopicOffsets, member: Mapping[int, Member]) -> PartitionLag:
     number, epoch = entry.partition_index, entry.committed_leader_epoch
-    start, end, log_end = edge.of(number)
+    start, end, log_end = offsets.of(number)
     return PartitionLag(
         topic, number, entry.committed_offset, epoch, entry.metadata or "", start, end, log_end, member.get(number)
     )
@@ -430,18 +430,20 @@ def share_lag(group: Group, topics: Entries, report: ShareReport, ends: Edges) -
                 sharers.setdefault((topic, number), []).append(member)
     rows = []
     for topic, entries in sorted(topics.items()):
-        edge = _Edge(ends, topic)
+        offsets = _TopicOffsets(ends, topic)
         for entry in entries:
             at = topic, entry.partition_index
-            rows.append(_share_row(topic, entry, edge, tuple(sharers.get(at, ())), report))
+            rows.append(_share_row(topic, entry, offsets, tuple(sharers.get(at, ())), report))
     return GroupLag(group, tuple(sorted(rows, key=lambda row: (row.topic, row.partition))))
 
 
-def _share_row(topic: str, entry: Any, edge: _Edge, sharers: tuple[Member, ...], report: ShareReport) -> PartitionLag:
+def _share_row(
+    topic: str, entry: Any, offsets: _TopicOffsets, sharers: tuple[Member, ...], report: ShareReport
+) -> PartitionLag:
     """Return a share group's lag in one partition. The leader's window goes before the stored state, which changes only
     with an acknowledgement. But only the stored state shows that unfinished records were deleted."""
     number = entry.partition_index
-    start, end, log_end = edge.of(number)
+    start, end, log_end = offsets.of(number)
     begins = entry.start_offset if entry.start_offset >= 0 else None
     lag = entry.lag if entry.lag >= 0 else None
     member = sharers[-1] if sharers else None
@@ -478,17 +480,17 @@ class OldestUnread(NamedTuple):
     read_all: bool
 
 
-def look_into(
+def add_time_lag(
     cluster: Cluster, lags: list[GroupLag], times: bool | None, failures: dict[str, LogctlError], deadline: Deadline
 ) -> list[GroupLag]:
     """Return the lags with the timestamp of each oldest unread record. `times` is as in `lag_of_groups`. Errors are
     added to `failures` only if `times` is True."""
-    ends = _unread_ends(lags, None if times else FEW) if times is not False else {}
+    ends = _unread_ends(lags, None if times else TIME_LAG_PARTITIONS_MAX) if times is not False else {}
     if not ends:
         return lags
     first_records = oldest_unread(cluster, ends, failures if times else {}, deadline)
     return [
-        group._replace(partitions=tuple(_looked_into(entry, first_records) for entry in group.partitions))
+        group._replace(partitions=tuple(_with_time_lag(entry, first_records) for entry in group.partitions))
         for group in lags
     ]
 
@@ -537,7 +539,7 @@ def _without_markers(
     if not first_records:
         return lags
     return [
-        group._replace(partitions=tuple(_looked_into(entry, first_records) for entry in group.partitions))
+        group._replace(partitions=tuple(_with_time_lag(entry, first_records) for entry in group.partitions))
         for group in lags
     ]
 
@@ -545,7 +547,7 @@ def _without_markers(
 def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
     """Return the lags with the open transactions that hold records back, unless very many partitions are affected."""
     places = {(entry.topic, entry.partition) for group in lags for entry in group.partitions if entry.held_back}
-    if not places or len(places) > FEW:
+    if not places or len(places) > TIME_LAG_PARTITIONS_MAX:
         return lags
     from logctl.admin.transactions.open import oldest_open
 
@@ -590,7 +592,7 @@ def _first_of_each(
     return wave, left
 
 
-def _looked_into(entry: PartitionLag, first_records: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
+def _with_time_lag(entry: PartitionLag, first_records: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
     if not entry.lag or entry.committed is None:
         return entry
     oldest = first_records.get((entry.topic, entry.partition, entry.aged_offset))

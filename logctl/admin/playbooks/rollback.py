@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.undo import TakeBack
+from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep, RemoteStep
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
@@ -127,7 +127,7 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
             try:
                 if one.has_no_undo:
                     raise OperationFailed(NO_UNDO)
-                back = planner.plan(TakeBack(plan))
+                back = planner.plan(UndoPlan(plan))
             except OperationFailed as error:
                 plans.leave(plan)
                 yield PlannedStep(key, title, STAYS, (error.message,))

@@ -30,7 +30,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview import warning_sentences
 from logctl.admin.changes.registry import written_operation
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.undo import TakeBack
+from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import find as findings
@@ -72,7 +72,7 @@ from logctl.admin.playbooks.runs import (
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.admin.remote.events import RemoteOutput
-from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change
+from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import (
@@ -425,7 +425,7 @@ class PlaybookRun:
             self._notes[key] = run.plan.notes
             return UNCHANGED
         self._changed = True
-        answer = Answer(True, name_of(run.plan, self._session.context))
+        answer = Confirmation(True, name_of(run.plan, self._session.context))
         events = run.events(answer)
         try:
             for event in events:
@@ -517,7 +517,7 @@ class PlaybookRun:
             try:
                 if one.has_no_undo:
                     raise OperationFailed(NO_UNDO)
-                run = plan_change(self._now(), TakeBack(plan), origin)
+                run = plan_change(self._now(), UndoPlan(plan), origin)
             except OperationFailed as error:
                 plans.leave(plan)
                 stays.append(error.message)

@@ -25,7 +25,7 @@ def throttle(session: Session, targets: Sequence[TargetReplicas], bytes_per_s: i
 
 def start(session: Session, targets: Sequence[TargetReplicas], timeout_s: float) -> None:
     """Begin the moves once the brokers have their new replicas. Raises ScriptFailure, and a broker's refusal."""
-    from logctl.admin.runner import Answer, Origin, plan_change
+    from logctl.admin.runner import Confirmation, Origin, plan_change
 
     replicas = _when_created(session, targets, Deadline(timeout_s))
     if outdated := tuple(replica for replica in replicas if replica.future and replica.current == replica.wanted):
@@ -34,7 +34,7 @@ def start(session: Session, targets: Sequence[TargetReplicas], timeout_s: float)
         partitions = [replica.partition for replica in replicas if (replica.broker, replica.wanted) == (broker, path)]
         numbers = {topic: tuple(listed) for topic, listed in by_topic(partitions).items()}
         run = plan_change(session, MoveBetweenLogDirs(broker, numbers, path, None, GATES), Origin("logctl logdir move"))
-        for error in run.start(Answer(yes=True)).values() if run.plan.steps else ():
+        for error in run.start(Confirmation(yes=True)).values() if run.plan.steps else ():
             raise error
         for partition in partitions:
             _print_started(partition, broker, path)

@@ -17,7 +17,7 @@ from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.changes.preview import preview, service_lines
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, resumed_run, take_up
+from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, resume_plan, resumed_run
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.confirm import confirm, confirm_plan, warn_of
@@ -106,12 +106,12 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
 
     plan = read_plan(read_text(path, "--plan", max_bytes=OUTPUT_MAX_BYTES), source_name(path))
     refuse_other_plan(plan, flags.command, path)
-    run = take_up(session, plan, path, Origin(flags.command))
+    run = resume_plan(session, plan, path, Origin(flags.command))
     if not run.plan.steps and plan.steps:
         run.plan = run.plan._replace(notes=(f"every step of the plan in {path} is done already",))
     try:
         # It may have been written by hand: it is checked whole before the first step is begun.
-        run.rehearse()
+        run.validate()
     except UsageError as error:
         raise UsageError(f"{path}: {error.message}", error.hint) from None
     return carry_out(run, flags)
@@ -151,10 +151,10 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     return Exit.DONE
 
 
-def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Answer:
+def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
     if not run.plan.steps:
         warn_of(run.plan)
-        return Answer()
+        return Confirmation()
     try:
         return confirm(run, yes=flags.yes, name=flags.confirmed, verbose=flags.verbose)
     except KeyboardInterrupt:
@@ -162,7 +162,7 @@ def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Answer:
         raise
 
 
-def _execute(run: ChangeRun, answer: Answer, account: Account) -> None:
+def _execute(run: ChangeRun, answer: Confirmation, account: Account) -> None:
     events = run.events(answer)
     try:
         with account:
@@ -174,7 +174,7 @@ def _execute(run: ChangeRun, answer: Answer, account: Account) -> None:
 
 
 def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
-    run.rehearse()
+    run.validate()
     is_document = flags.form in (Format.JSON, Format.YAML)
     if is_document or not _shares_destination():
         warn_of(run.plan)

@@ -10,17 +10,17 @@ from logctl.admin.changes.preview import preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral
-from logctl.admin.runner import Answer, ChangeRun, facts, refuse, ruling
+from logctl.admin.runner import ChangeRun, Confirmation, facts, guard_decision, refuse
 from logctl.cli.shell.output import as_table, note, terminal_width, warn
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import Declined, UsageError
 
 
-def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool = False) -> Answer:
+def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool = False) -> Confirmation:
     """Return the answer to go ahead with. A question follows the preview; without a question only the warnings are
     printed, unless `verbose`. Raises Declined when the plan may not run."""
-    answer = Answer(yes, name, can_ask())
-    decision = run.ruling(answer)
+    answer = Confirmation(yes, name, can_ask())
+    decision = run.guard_decision(answer)
     is_asked = decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
     if is_asked or verbose:
         run.assess()
@@ -40,7 +40,7 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool
 
 def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -> None:
     """Ask for the confirmation of a plan that was shown already. Raises Declined if the plan may not run."""
-    decision = ruling(session, plan, Answer(yes, name, can_ask()))
+    decision = guard_decision(session, plan, Confirmation(yes, name, can_ask()))
     refuse(decision)
     if decision.verdict is GuardVerdict.ASK_NAME:
         _ask_name(decision.name, session.label)
@@ -62,14 +62,14 @@ def check_allowed(session: Session, action: str, what: str) -> None:
     """Raise Declined if the guard forbids a write that has no plan, such as producing records or committing offsets."""
     session.cluster.refresh(session.deadline)
     plan = Plan(what, steps=(Step(action, what, {}),), cluster_id=session.cluster.cluster_id)
-    refuse(ruling(session, plan, Answer(yes=True)))
+    refuse(guard_decision(session, plan, Confirmation(yes=True)))
 
 
 def confirm_command(context: Context, what: str, *, yes: bool) -> None:
     """Apply the context's guard to a command on a machine, asking if necessary. `what` is a phrase such as 'run df on
     kafka-1'. Raises Declined."""
     plan = Plan(what, steps=(Step("", what, {}),), cluster_id=context.cluster_id)
-    decision = rule(plan, facts(context.guard, context.name, context.cluster_id, Answer(yes, None, can_ask())))
+    decision = rule(plan, facts(context.guard, context.name, context.cluster_id, Confirmation(yes, None, can_ask())))
     refuse(decision)
     if decision.verdict is not GuardVerdict.GO:
         note(f"about to {what}")

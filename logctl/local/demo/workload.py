@@ -28,7 +28,7 @@ from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.nodes.health import look, partition_counts
-from logctl.admin.runner import Answer, Origin, plan_change, run_health_checks
+from logctl.admin.runner import Confirmation, Origin, plan_change, run_health_checks
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transactions import TransactionalProducer
@@ -176,7 +176,7 @@ def _change(session: Session, noun: str, verb: str, **arguments: Any) -> None:
     """Make a change as the shell would, with an entry in the journal."""
     change = find(noun, verb)
     run = plan_change(session.renewed(), change.operation(arguments), Origin(change.command_line(arguments)))
-    for _ in run.events(Answer(yes=True)):
+    for _ in run.events(Confirmation(yes=True)):
         pass
 
 

@@ -31,7 +31,7 @@ from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import Events, PlaybookFront, PlaybookRun, PlaybookStepChanged
 from logctl.admin.playbooks.runs import BEGUN
-from logctl.admin.runner import Answer, plan_change
+from logctl.admin.runner import Confirmation, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted
 from logctl.client.admin.users import list_users
@@ -244,7 +244,7 @@ def _create_users(session: Session, real: Session, reporter: Reporter) -> None:
 
 
 def _carry_out(session: Session, operation: Operation) -> None:
-    for _ in plan_change(session, operation).events(Answer(yes=True)):
+    for _ in plan_change(session, operation).events(Confirmation(yes=True)):
         pass
     session.deadline.renew()
 

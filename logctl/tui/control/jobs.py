@@ -27,14 +27,14 @@ from logctl.admin.changes.events import (
     Unwritten,
     Verified,
 )
-from logctl.admin.changes.guard import GuardVerdict, Ruling
+from logctl.admin.changes.guard import GuardDecision, GuardVerdict
 from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import Preview, preview
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.runner import Answer, ChangeRun
+from logctl.admin.runner import ChangeRun, Confirmation
 from logctl.admin.wording import counted
 from logctl.common.errors import (
     Cancelled,
@@ -88,11 +88,11 @@ class JobRun(Protocol):
 
     plan: Plan
 
-    def rehearse(self) -> None: ...
+    def validate(self) -> None: ...
 
-    def ruling(self, answer: Answer) -> Ruling: ...
+    def guard_decision(self, answer: Confirmation) -> GuardDecision: ...
 
-    def events(self, answer: Answer) -> Iterator[Event | str]: ...
+    def events(self, answer: Confirmation) -> Iterator[Event | str]: ...
 
 
 MakeRun = Callable[[Session], JobRun]
@@ -120,7 +120,7 @@ class Job:
         self.grid_moves: Sequence[GridMove] = ()
         self.checklist: Checklist | None = None
         self.preview: Preview | None = None
-        self.ruling: Ruling | None = None
+        self.ruling: GuardDecision | None = None
         self.progress = JobProgress()
         self.question = ""
         """The purpose of the password, or the question of an approval."""
@@ -138,7 +138,7 @@ class Job:
         self._make = make
         self._changed = changed
         self._session: Session | None = None
-        self._answer: Answer | None = None
+        self._answer: Confirmation | None = None
         self._typed: str | None = None
         self._is_cancelled = False
         self._failures: list[ItemFailed] = []
@@ -153,7 +153,7 @@ class Job:
     def go(self, name: str | None = None) -> None:
         """The operator agrees, with the typed name where one is asked for."""
         if self.state is JobState.READY:
-            self._answer = Answer(yes=True, name=name)
+            self._answer = Confirmation(yes=True, name=name)
             self._answered.set()
 
     def type(self, text: str) -> None:
@@ -260,7 +260,7 @@ class Job:
 
     def _plan_and_run(self, session: Session) -> None:
         run = self._make(session)
-        run.rehearse()
+        run.validate()
         self.plan, self.preview = run.plan, preview(run.plan, hint="the key for details shows all", shows_title=False)
         self.can_be_undone = isinstance(run, ChangeRun) and has_undo(run.plan)
         if isinstance(run, ChecklistRun):
@@ -270,7 +270,7 @@ class Job:
             return
         if any(step.action == "replicas.move" for step in run.plan.steps):
             self._follow_moves(run, session)
-        answer = Answer() if isinstance(run, ChecklistRun) and run.only_reads else self._confirmation(run)
+        answer = Confirmation() if isinstance(run, ChecklistRun) and run.only_reads else self._confirmation(run)
         session.deadline.renew()
         self.confirmed_s = time.monotonic()
         self._enter(JobState.RUNNING)
@@ -291,10 +291,12 @@ class Job:
             self.grid_moves = grid_moves(resumed or run.plan)
             self.progress = JobProgress(*self.moves or ())
 
-    def _confirmation(self, run: JobRun) -> Answer:
-        self.ruling = run.ruling(Answer(can_ask=True))
+    def _confirmation(self, run: JobRun) -> Confirmation:
+        self.ruling = run.guard_decision(Confirmation(can_ask=True))
         if self.ruling.verdict is GuardVerdict.GO:
-            self.ruling = Ruling(GuardVerdict.ASK)  # a key may be pressed by mistake, so there is always a preview
+            self.ruling = GuardDecision(
+                GuardVerdict.ASK
+            )  # a key may be pressed by mistake, so there is always a preview
         self._wait_for_answer(JobState.READY)
         assert self._answer is not None
         return self._answer

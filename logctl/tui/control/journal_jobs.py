@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.undo import TakeBack, has_undo
+from logctl.admin.changes.undo import UndoPlan, has_undo
 from logctl.admin.runner import ChangeRun, Origin, plan_change, resumed_run
 from logctl.common.errors import Declined
 
@@ -26,7 +26,7 @@ def undo(dashboard: DashboardApp, plan_id: str) -> None:
     dashboard.jobs.start(
         f"undo {plan_id}",
         command,
-        lambda session: plan_change(session, TakeBack(record), Origin(command, undoes=plan_id)),
+        lambda session: plan_change(session, UndoPlan(record), Origin(command, undoes=plan_id)),
     )
 
 

@@ -6,7 +6,7 @@ from collections.abc import Generator
 from typing import Any, Final
 
 from logctl.admin.changes.events import Event, PlanBegun
-from logctl.admin.changes.guard import GuardVerdict, Ruling
+from logctl.admin.changes.guard import GuardDecision, GuardVerdict
 from logctl.admin.changes.history import DONE
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
@@ -28,7 +28,7 @@ from logctl.admin.playbooks.run import (
     PlaybookWarns,
 )
 from logctl.admin.remote.events import RemoteOutput
-from logctl.admin.runner import Answer, ruling
+from logctl.admin.runner import Confirmation, guard_decision
 from logctl.common.errors import OperationFailed
 from logctl.tui.control.checklist import Checklist, ChecklistRun, ChecklistStep, StepState
 
@@ -62,14 +62,14 @@ class PlaybookJobRun(ChecklistRun):
         self.checklist = Checklist(_entry(step) for step in planned.steps if step.state not in unlisted)
         self._reports = {step.key for step in planned.steps if step.state == TOLD}
 
-    def rehearse(self) -> None:
+    def validate(self) -> None:
         """The planner has already had the cluster check the steps that can be checked in advance."""
 
-    def ruling(self, answer: Answer) -> Ruling:
+    def guard_decision(self, answer: Confirmation) -> GuardDecision:
         """Without a planned change there is nothing to guard; each change that the run comes upon is guarded itself."""
-        return ruling(self._session, self.plan, answer) if self.plan.steps else Ruling(GuardVerdict.GO)
+        return guard_decision(self._session, self.plan, answer) if self.plan.steps else GuardDecision(GuardVerdict.GO)
 
-    def events(self, answer: Answer) -> Generator[Event | str, None, None]:
+    def events(self, answer: Confirmation) -> Generator[Event | str, None, None]:
         """Carry it out. Raises as `PlaybookRun.events`."""
         front = PlaybookFront(self.approve, self._command, self._nodes)
         for event in PlaybookRun(self._session, self._playbook, self._values, front).events(self.plan):

@@ -73,7 +73,7 @@ class HandMadeForm(FormModel):
 
         assert isinstance(request.task, ChangeTask)
         run = plan_change(session, request.task.operation(request.arguments))
-        run.rehearse()
+        run.validate()
         shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
         lines = consequence_rows(shown, run.plan.warnings, width, self.advice)
         if not run.plan.steps:

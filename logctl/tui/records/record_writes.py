@@ -14,7 +14,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.single_write import check_target, place_record, write_record
-from logctl.admin.runner import Answer, ChangeRun, refuse
+from logctl.admin.runner import ChangeRun, Confirmation, refuse
 from logctl.tui.records.record_address import RecordAddress
 from logctl.tui.records.record_rows import cell_text, headers_cell
 
@@ -56,12 +56,12 @@ class WriteRun(ChangeRun):
         self._target = target
         self._written = written
 
-    def rehearse(self) -> None:
+    def validate(self) -> None:
         check_target(self.session.cluster, self._target.topic, self._target.partition, self.session.deadline)
 
-    def events(self, answer: Answer) -> Generator[Event, None, None]:
+    def events(self, answer: Confirmation) -> Generator[Event, None, None]:
         """Write the record, with a new timestamp, and report its address."""
-        refuse(self.ruling(answer._replace(can_ask=False)))
+        refuse(self.guard_decision(answer._replace(can_ask=False)))
         session, target = self.session, self._target
         for chosen in self._partitions:
             partition, offset = write_record(session.cluster, self._record, target.topic, chosen, session.deadline)

@@ -17,7 +17,7 @@ from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.moves.throttles import REPLICAS
 from logctl.admin.nodes.checks import judge, parts_of
 from logctl.admin.nodes.health import look
-from logctl.admin.runner import Answer, plan_change
+from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.admin.partitions import under_way
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.store import ReadingStore
@@ -153,7 +153,7 @@ def test_a_healthy_move_is_no_fault_between_its_waves_nor_when_it_ends_during_a_
             partitions = look(cluster, deadline, ["topics"]).topics["waves"].partitions
             return [partition.replicas for partition in partitions if 3 in partition.replicas]
 
-        for event in plan_change(session, move).events(Answer(yes=True)):
+        for event in plan_change(session, move).events(Confirmation(yes=True)):
             if isinstance(event, StepStarted) and event.step.action == "replicas.move":
                 looks.append(look(cluster, deadline, parts_of(names)))
             elif isinstance(event, Progressed) and len(looks) % 2:

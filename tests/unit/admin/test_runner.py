@@ -15,12 +15,12 @@ from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Risk
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
-from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, take_up
+from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, resume_plan
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, Declined, OperationFailed
 
-YES = Answer(yes=True)
+YES = Confirmation(yes=True)
 
 
 @pytest.fixture
@@ -47,9 +47,9 @@ def colours() -> list[Any]:
 
 def test_a_change_that_needs_no_confirmation_runs_to_its_verification(session: Session) -> None:
     run = ChangeRun(session, fake_resources.painting("a", "b"), Origin("paint"))
-    run.rehearse()
-    assert run.ruling(Answer()).verdict is GuardVerdict.GO
-    events = list(run.events(Answer()))
+    run.validate()
+    assert run.guard_decision(Confirmation()).verdict is GuardVerdict.GO
+    events = list(run.events(Confirmation()))
     assert [event.change.resource.name for event in events if isinstance(event, Verified)] == ["a", "b"]
     assert (kept().state, colours()) == ("done", ["red", "red"])
 
@@ -58,13 +58,13 @@ def test_a_front_end_cannot_leave_out_what_must_be_confirmed(session: Session) -
     run = ChangeRun(
         session._replace(guard="type-name", context="prod"), fake_resources.painting("a", risk=Risk.DESTRUCTIVE)
     )
-    found = run.ruling(Answer(can_ask=True))
+    found = run.guard_decision(Confirmation(can_ask=True))
     assert (found.verdict, found.name) == (GuardVerdict.ASK_NAME, "a")
-    for answer in (Answer(can_ask=True), YES, Answer(name="b")):
+    for answer in (Confirmation(can_ask=True), YES, Confirmation(name="b")):
         with pytest.raises(Declined):
             list(run.events(answer))
     assert colours() == ["white", "white"]
-    list(run.events(Answer(name="a")))
+    list(run.events(Confirmation(name="a")))
     assert colours() == ["red", "white"]
 
 
@@ -72,7 +72,7 @@ def test_the_time_for_an_answer_is_not_taken_from_the_change(session: Session) -
     now = [0.0]
     session = session._replace(deadline=Deadline(60, lambda: now[0]))
     run = ChangeRun(session, fake_resources.painting("a", risk=Risk.DESTRUCTIVE))
-    assert run.ruling(Answer(can_ask=True)).verdict is GuardVerdict.ASK
+    assert run.guard_decision(Confirmation(can_ask=True)).verdict is GuardVerdict.ASK
     now[0] = 61
     list(run.events(YES))
     assert colours() == ["red", "white"]
@@ -88,7 +88,7 @@ def test_a_run_that_is_cancelled_between_steps_is_resumed(session: Session) -> N
         next(events)
     assert (kept().state, colours()) == ("interrupted", ["red", "white"])
     record = kept()
-    rest = take_up(session.renewed(), record.plan(), "it", Origin(resumes=record.plan_id), record.done)
+    rest = resume_plan(session.renewed(), record.plan(), "it", Origin(resumes=record.plan_id), record.done)
     started = [event.step.sentence for event in rest.events(YES) if isinstance(event, StepStarted)]
     assert started == ["paint b red"]
     assert (kept().state, colours()) == ("done", ["red", "red"])
@@ -119,7 +119,7 @@ def test_a_run_that_is_cancelled_before_it_begins_changes_nothing(session: Sessi
 def test_a_refusal_of_the_cluster_is_found_by_the_rehearsal(session: Session) -> None:
     fake_resources.faults["a"] = OperationFailed("too wet")
     with pytest.raises(OperationFailed, match="too wet"):
-        ChangeRun(session, fake_resources.painting("a")).rehearse()
+        ChangeRun(session, fake_resources.painting("a")).validate()
 
 
 def test_without_a_journal_the_front_end_is_warned(session: Session, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,7 +19,7 @@ from logctl.admin.consequences.offsets import of_new_offsets
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.changes import observe_groups, set_offsets
 from logctl.admin.playbooks.facts import observed
-from logctl.admin.runner import Answer, plan_change
+from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.connections import parse_addresses
 from logctl.common.errors import Unreachable
 from logctl.local import known_folders, local_nodes
@@ -112,7 +112,7 @@ def test_all_nodes_are_started_while_no_broker_answers(folder):
     assert cause["detail"] == "nodes 1, 2, 3 are down"
     with open_session(ClusterTarget(folder.address), 60) as session:
         operation = find("node", "start").operation(cause["remedies"][0]["arguments"])
-        list(plan_change(session, operation).events(Answer()))
+        list(plan_change(session, operation).events(Confirmation()))
         assert set(session.cluster.refresh(session.deadline).brokers) == {1, 2, 3}
 
 

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
-from logctl.admin.runner import Answer, plan_change
+from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.election import GroupElection
 from logctl.common.errors import LogctlError
 from logctl.services.sql.admin import definition_actions, definition_store
@@ -225,7 +225,7 @@ def test_of_statements_that_close_a_cycle_together_one_is_refused(operator, monk
             run = plan_change(session, prepare(session, text, SqlOptions()))
             all_planned.wait(60)
             try:
-                list(run.events(Answer(yes=True)))
+                list(run.events(Confirmation(yes=True)))
             except LogctlError as error:
                 return error.message.partition(":")[0]
             return "done"

@@ -17,7 +17,7 @@ from support.waiting import wait_until
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.runner import Answer
+from logctl.admin.runner import Confirmation
 from logctl.cli.completion.complete import answer
 from logctl.tui.forms.tasks import ChangeTask
 
@@ -138,7 +138,7 @@ def test_the_dashboards_command_line_enters_the_journal_without_its_settings(log
     task = ChangeTask(find("connector", "set"))
     arguments = {"connector": "typed", "settings": {"combination": "hunter3"}}
     with open_session(ClusterTarget(worker.bootstrap, services={"connect": worker.url}), PATIENCE_S) as session:
-        list(task.maker(arguments, task.command_line(arguments))(session).events(Answer(yes=True)))
+        list(task.maker(arguments, task.command_line(arguments))(session).events(Confirmation(yes=True)))
     assert worker.get("/connectors/typed/config")["combination"] == "hunter3"
     assert '"command":"logctl connector set"' in Journal().path.read_text()
     assert_no_secret(Journal().path.read_text())

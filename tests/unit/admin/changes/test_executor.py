@@ -21,7 +21,7 @@ from logctl.admin.changes.events import (
     Unwritten,
     Verified,
 )
-from logctl.admin.changes.executor import execute, rehearse
+from logctl.admin.changes.executor import execute, validate
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk
@@ -295,7 +295,7 @@ def test_a_run_that_is_left_to_the_cluster_is_not_interrupted(cluster: Cluster, 
 
 def test_a_rehearsal_reports_refusals_and_changes_nothing(cluster: Cluster) -> None:
     fake_resources.faults["b"] = OperationFailed("toy b: not now")
-    assert names(list(rehearse(fake_resources.painting("a", "b"), session_of(cluster, Deadline(20)))), ItemFailed) == [
+    assert names(list(validate(fake_resources.painting("a", "b"), session_of(cluster, Deadline(20)))), ItemFailed) == [
         "b"
     ]
     assert fake_resources.painted["a"] == WHITE
@@ -304,11 +304,11 @@ def test_a_rehearsal_reports_refusals_and_changes_nothing(cluster: Cluster) -> N
 def test_a_step_that_builds_on_an_earlier_one_is_not_rehearsed_before_its_time(cluster: Cluster) -> None:
     plan = fake_resources.painting("a")
     plan = plan._replace(steps=(plan.steps[0], plan.steps[0]._replace(arguments={"no": "name"})))
-    assert list(rehearse(plan, session_of(cluster, Deadline(20)))) == []
+    assert list(validate(plan, session_of(cluster, Deadline(20)))) == []
 
 
 def test_wrong_arguments_of_an_action_are_reported_with_their_step(cluster: Cluster) -> None:
     plan = fake_resources.painting("a", "b")
     plan = plan._replace(steps=(plan.steps[0], plan.steps[1]._replace(arguments={"colour": "red"})))
     with pytest.raises(UsageError, match=r"steps\[1\].arguments: 'name' is missing"):
-        list(rehearse(plan, session_of(cluster, Deadline(20))))
+        list(validate(plan, session_of(cluster, Deadline(20))))

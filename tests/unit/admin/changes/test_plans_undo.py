@@ -12,7 +12,7 @@ from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, Remaining, remaining, standing_of
-from logctl.admin.changes.undo import TakeBack
+from logctl.admin.changes.undo import UndoPlan
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.security.secrets import HIDDEN, Secret
 
@@ -104,7 +104,7 @@ def test_what_may_not_be_looked_at_is_not_taken_for_gone() -> None:
 
 def test_the_last_step_is_undone_first_and_only_done_steps_are() -> None:
     plan = fake_resources.painting("a", "b", "c")
-    back = TakeBack(record(plan, {0: "done", 1: "begun", 2: "failed"})).plan(seen(a=RED, b=RED, c=WHITE))
+    back = UndoPlan(record(plan, {0: "done", 1: "begun", 2: "failed"})).plan(seen(a=RED, b=RED, c=WHITE))
     assert [step.sentence for step in back.steps] == ["paint b white", "paint a white"]
     assert back.changes == (Change(B, RED, WHITE), Change(A, RED, WHITE))
     assert (back.warnings, back.title) == ((), "undo 1ngc: paint the toys")
@@ -113,28 +113,28 @@ def test_the_last_step_is_undone_first_and_only_done_steps_are() -> None:
 
 def test_a_step_that_was_begun_but_not_done_needs_no_undo() -> None:
     plan = fake_resources.painting("a", "b")
-    back = TakeBack(record(plan, {0: "done", 1: "begun"})).plan(seen(a=RED, b=WHITE))
+    back = UndoPlan(record(plan, {0: "done", 1: "begun"})).plan(seen(a=RED, b=WHITE))
     assert [step.sentence for step in back.steps] == ["paint a white"]
-    nothing = TakeBack(record(plan, {0: "begun"})).plan(seen(a=WHITE, b=WHITE))
+    nothing = UndoPlan(record(plan, {0: "begun"})).plan(seen(a=WHITE, b=WHITE))
     assert (nothing.steps, nothing.notes) == ((), ("plan 1ngc has nothing to undo",))
 
 
 def test_only_changed_resources_are_undone() -> None:
-    back = TakeBack(record(fake_resources.painting("a", "b"), {0: "done"})).plan(seen(a=RED, b=BLUE))
+    back = UndoPlan(record(fake_resources.painting("a", "b"), {0: "done"})).plan(seen(a=RED, b=BLUE))
     assert [change.resource for change in back.changes] == [A]
 
 
 def test_steps_without_an_undo_are_named_and_the_others_undone() -> None:
     plan = fake_resources.painting("a", "b")
     plan = plan._replace(steps=(plan.steps[0], plan.steps[1]._replace(undo=None)))
-    back = TakeBack(record(plan, {0: "done", 1: "done"})).plan(seen(a=RED, b=RED))
+    back = UndoPlan(record(plan, {0: "done", 1: "done"})).plan(seen(a=RED, b=RED))
     assert [step.sentence for step in back.steps] == ["paint a white"]
     assert [change.resource for change in back.changes] == [A]
     assert back.warnings == ('cannot undo "paint b red": this step of the plan is irreversible',)
     with pytest.raises(
         OperationFailed, match="1ngc cannot be undone: paint b red: this step of the plan is irreversible"
     ):
-        TakeBack(record(plan, {1: "done"})).plan(seen(a=WHITE, b=RED))
+        UndoPlan(record(plan, {1: "done"})).plan(seen(a=WHITE, b=RED))
 
 
 def test_a_secret_that_was_there_cannot_be_put_back() -> None:
@@ -142,7 +142,7 @@ def test_a_secret_that_was_there_cannot_be_put_back() -> None:
     hidden = Undo("toy.paint", "paint a as it was", {"name": "a", "colour": Secret("canary")})
     plan = plan._replace(steps=(plan.steps[0]._replace(undo=hidden),))
     with pytest.raises(OperationFailed, match="the value to restore is a secret, which is not kept"):
-        TakeBack(record(plan, {0: "done"})).plan(seen(a=RED))
+        UndoPlan(record(plan, {0: "done"})).plan(seen(a=RED))
 
 
 def test_a_destructive_undo_has_no_undo() -> None:
@@ -150,7 +150,7 @@ def test_a_destructive_undo_has_no_undo() -> None:
     bad = plan.steps[0].undo
     assert bad is not None
     plan = plan._replace(steps=(plan.steps[0]._replace(undo=bad._replace(risk=Risk.DESTRUCTIVE)),))
-    [step] = TakeBack(record(plan, {0: "done"})).plan(seen(a=RED)).steps
+    [step] = UndoPlan(record(plan, {0: "done"})).plan(seen(a=RED)).steps
     assert (step.risk, step.undo) == (Risk.DESTRUCTIVE, None)
 
 
@@ -159,11 +159,11 @@ def test_what_was_made_again_under_the_same_name_is_not_what_the_plan_made() -> 
     plan = plan._replace(changes=(Change(A, None, RED),))
     recorded = record(plan, {0: "done"}, {A: {**RED, "id": "1"}})
     same: dict[str, Any] = {**RED, "id": "1", "size": 7}
-    assert TakeBack(recorded).plan(seen(a=same)).changes == (Change(A, {**RED, "id": "1"}, None),)
+    assert UndoPlan(recorded).plan(seen(a=same)).changes == (Change(A, {**RED, "id": "1"}, None),)
     with pytest.raises(StalePlan, match="toy a has changed since the plan was made: id was 1 and is now 2"):
-        TakeBack(recorded).plan(seen(a={**RED, "id": "2"}))
+        UndoPlan(recorded).plan(seen(a={**RED, "id": "2"}))
 
 
 def test_another_cluster_is_refused() -> None:
     with pytest.raises(UsageError, match="plan 1ngc was made for cluster scripted, but the connected cluster is other"):
-        TakeBack(record(fake_resources.painting("a"), {0: "done"})).plan(seen(a=RED)._replace(cluster_id="other"))
+        UndoPlan(record(fake_resources.painting("a"), {0: "done"})).plan(seen(a=RED)._replace(cluster_id="other"))

@@ -12,7 +12,7 @@ from support.sessions import session_of
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.changes.state_check import remaining
-from logctl.admin.changes.undo import TakeBack
+from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import held_by
 from logctl.admin.moves.leftovers import UNCLAIMED
@@ -270,7 +270,7 @@ def test_a_node_that_has_left_cannot_be_brought_back_by_undo() -> None:
     states = {change.resource: change.after for change in plan.changes}
     after = snapshot(topic("a", partition(0, 2, 1)), alive=dict.fromkeys((1, 2, 3)))._replace(states=states)
     with pytest.raises(OperationFailed, match="1ngc cannot be undone") as refused:
-        TakeBack(record).plan(after)
+        UndoPlan(record).plan(after)
     reason = "reversing this step of the plan needs node 4, which has left the cluster"
     assert f"to other brokers (1, 2): {reason}" in refused.value.message
     assert f"remove node 4 from the quorum's voters: {reason}" in refused.value.message
