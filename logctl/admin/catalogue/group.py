@@ -12,8 +12,8 @@ from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.groups.lag_alerts import Alerts, FailOn, alerts, worst_first
-from logctl.admin.groups.lag_listing import LAG, SUMMARY, LaggingGroup, items_of
+from logctl.admin.groups.lag.alerts import Alerts, FailOn, alerts, worst_first
+from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.groups.listing import (
     DESCRIBED,
     LISTED,
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.admin.groups.groups import FoundGroups, GroupSelection
-    from logctl.admin.groups.lag_monitor import LagMonitor
+    from logctl.admin.groups.lag.monitor import LagMonitor
 
 Group = Annotated[str, Argument("The group's name.", "GROUP")]
 Groups = Annotated[
@@ -279,8 +279,8 @@ def lag(
     --patience, or --fail-on 'stalled' or milder, sampling goes on, also beyond --for, until each lagging partition has
     moved or stalled; with 'blocked' or milder, also until each open transaction has ended or blocks the group.
     """
-    from logctl.admin.groups.lag_monitor import LagMonitor
-    from logctl.admin.groups.lag_sampling import sample_for, sample_until_judged
+    from logctl.admin.groups.lag.monitor import LagMonitor
+    from logctl.admin.groups.lag.sampling import sample_for, sample_until_judged
 
     limits = alerts(lag, time_lag, fail_on)
     patience_s = None if patience is None else parse_duration_s(patience)

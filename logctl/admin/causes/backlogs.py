@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 from logctl.admin.causes.evidence import Backlog
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import TIME_LAG_PARTITIONS_MAX, GroupLag, PartitionLag, add_time_lag
-from logctl.admin.groups.lag_monitor import LagMonitor
-from logctl.admin.groups.lag_verdict import SEVERITY, LagVerdict
+from logctl.admin.groups.lag.measure import TIME_LAG_PARTITIONS_MAX, GroupLag, PartitionLag, add_time_lag
+from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag.verdict import SEVERITY, LagVerdict
 from logctl.admin.groups.streams_status import is_unready
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline

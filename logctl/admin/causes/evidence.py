@@ -15,8 +15,8 @@ from logctl.admin.wording import counted, listed
 if TYPE_CHECKING:
     from logctl.admin.causes.growth import Growth
     from logctl.admin.groups.dead_letters import DeadLetterTopic
-    from logctl.admin.groups.lag import GroupLag, PartitionLag
-    from logctl.admin.groups.lag_verdict import LagVerdict
+    from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.groups.lag.verdict import LagVerdict
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
 

@@ -15,15 +15,15 @@ from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remed
 from logctl.admin.causes.settings import duration_setting, size_setting
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
-from logctl.admin.groups.lag_words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS
+from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag import PartitionLag
-    from logctl.admin.groups.lag_verdict import LagVerdict
+    from logctl.admin.groups.lag.measure import PartitionLag
+    from logctl.admin.groups.lag.verdict import LagVerdict
 
     Judged = tuple[PartitionLag, LagVerdict]
 

@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
 from logctl.admin.wording import counted, listed

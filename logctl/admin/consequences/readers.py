@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.groups.streams_status import topology_topics
 from logctl.admin.wording import counted, listed
 from logctl.client.positions import TopicPartition

@@ -13,7 +13,7 @@ from typing import Any, Final
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
-from logctl.admin.groups.lag import positions_of
+from logctl.admin.groups.lag.measure import positions_of
 from logctl.admin.groups.operations import GroupArguments, SetOffsetsArguments
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import delete_group, describe

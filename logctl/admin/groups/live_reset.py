@@ -15,7 +15,7 @@ from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.groups import unknown_group
-from logctl.admin.groups.lag import positions_of
+from logctl.admin.groups.lag.measure import positions_of
 from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe

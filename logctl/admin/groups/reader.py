@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from logctl.admin.groups.lag import positions_of
+from logctl.admin.groups.lag.measure import positions_of
 from logctl.admin.groups.operations import is_live, live_group
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe

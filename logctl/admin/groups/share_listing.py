@@ -10,7 +10,7 @@ from logctl.admin.listings.units import count_text, duration_text
 from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag import PartitionLag
+    from logctl.admin.groups.lag.measure import PartitionLag
     from logctl.client.admin.share_windows import GivenUp
 
 

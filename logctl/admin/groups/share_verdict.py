@@ -29,9 +29,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag import GroupLag, PartitionLag
-from logctl.admin.groups.lag_verdict import PATIENCE_S, RECENT_S, LagVerdict
-from logctl.admin.groups.lag_words import Word
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.verdict import PATIENCE_S, RECENT_S, LagVerdict
+from logctl.admin.groups.lag.words import Word
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 from logctl.client.admin.share_windows import ReportedWindow

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection, describe_groups
-from logctl.admin.groups.lag import positions_of
+from logctl.admin.groups.lag.measure import positions_of
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

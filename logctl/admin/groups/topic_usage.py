@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.groups.markers import MarkerFilter
 from logctl.admin.records.last_write import last_writes
 from logctl.admin.topics.figures import FigureMeter, TopicFigures

@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups
-from logctl.admin.groups.lag import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.streams_status import input_topics
 from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS

@@ -168,7 +168,7 @@ def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _worst_partitions(partitions: Sequence[Item]) -> list[Item]:
-    from logctl.admin.groups.lag_verdict import SEVERITY
+    from logctl.admin.groups.lag.verdict import SEVERITY
 
     worst = nlargest(_PARTITIONS_KEPT, partitions, key=lambda row: (SEVERITY[row["diagnosis"]], row["lag"] or 0))
     return [{field: row[field] for field in _PARTITION_FIELDS} for row in worst]

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag_listing import SUMMARY, catch_up_text
-from logctl.admin.groups.lag_words import word_of
+from logctl.admin.groups.lag.listing import SUMMARY, catch_up_text
+from logctl.admin.groups.lag.words import word_of
 from logctl.admin.groups.listing import LISTED
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS, figure_texts
 from logctl.admin.listings.columns import Column, count, plain

@@ -9,7 +9,7 @@ from functools import partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.groups.lag_verdict import SEVERITY
+from logctl.admin.groups.lag.verdict import SEVERITY
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text, rate_text
 from logctl.admin.topics.listing import SIZED

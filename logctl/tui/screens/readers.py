@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag_verdict import SEVERITY
-from logctl.admin.groups.lag_words import word_of
+from logctl.admin.groups.lag.verdict import SEVERITY
+from logctl.admin.groups.lag.words import word_of
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain
 from logctl.client.names import check_name

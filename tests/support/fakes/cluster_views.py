@@ -7,8 +7,8 @@ from logctl.admin.causes.evidence import Backlog, Evidence
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.groups.lag import PartitionLag
-from logctl.admin.groups.lag_verdict import LagVerdict
+from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.verdict import LagVerdict
 from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.health import ClusterView
 from logctl.client.admin.group_kinds import Member

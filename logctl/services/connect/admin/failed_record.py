@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.causes.model import RecordPosition
 from logctl.admin.groups.groups import GroupSelection, group_names
-from logctl.admin.groups.lag import lag_of_groups
+from logctl.admin.groups.lag.measure import lag_of_groups
 from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges

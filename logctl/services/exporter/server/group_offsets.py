@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
-from logctl.admin.groups.lag import Entries, GroupLag, PartitionLag, describe_listed, positions_of, share_lag
+from logctl.admin.groups.lag.measure import Entries, GroupLag, PartitionLag, describe_listed, positions_of, share_lag
 from logctl.admin.groups.markers import Position
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
 from logctl.client.admin.group_kinds import SHARE, Group, topics_read

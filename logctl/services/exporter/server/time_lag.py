@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 from itertools import chain, filterfalse, islice
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag import oldest_unread
+from logctl.admin.groups.lag.measure import oldest_unread
 from logctl.admin.groups.markers import MarkerFilter, Position
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

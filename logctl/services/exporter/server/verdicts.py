@@ -10,10 +10,10 @@ from array import array
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag import PartitionLag
-from logctl.admin.groups.lag_verdict import MAX_PATIENCE_S, SEVERITY, LagSample, judge
-from logctl.admin.groups.lag_window import LagEvidence
-from logctl.admin.groups.lag_words import Word
+from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, SEVERITY, LagSample, judge
+from logctl.admin.groups.lag.window import LagEvidence
+from logctl.admin.groups.lag.words import Word
 from logctl.admin.groups.share_verdict import ShareHistory
 from logctl.admin.groups.streams_status import is_unready
 from logctl.client.admin.group_kinds import SHARE, Group

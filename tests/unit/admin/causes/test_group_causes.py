@@ -23,7 +23,7 @@ from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.causes.services import ServiceCode
 from logctl.admin.groups.dead_letters import DeadLetterTopic
-from logctl.admin.groups.lag import GroupLag
+from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.client.admin.group_kinds import NOWHERE, Group

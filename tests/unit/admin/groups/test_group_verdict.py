@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.admin.groups.lag_verdict import SEVERITY, LagFacts, LagSample, LagVerdict, judge, judge_group
+from logctl.admin.groups.lag.verdict import SEVERITY, LagFacts, LagSample, LagVerdict, judge, judge_group
 
 READ = LagFacts(read=True, start=0)
 UNREAD = LagFacts(read=False, start=0)

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.groups.commit_times import commit_intervals_s
-from logctl.admin.groups.lag import GroupLag, PartitionLag
-from logctl.admin.groups.lag_listing import catch_up_text
-from logctl.admin.groups.lag_window import Window
+from logctl.admin.groups.lag.listing import catch_up_text
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.window import Window
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription

@@ -9,9 +9,9 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from unit.admin.groups.test_group_window import look, row
 
-from logctl.admin.groups import lag_monitor
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
-from logctl.admin.groups.lag_monitor import LagMonitor
+from logctl.admin.groups.lag import monitor as lag_monitor
+from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.nodes.health_monitor import HealthMonitor
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.groups.lag import GroupLag, PartitionLag, share_lag
-from logctl.admin.groups.lag_alerts import alerts
-from logctl.admin.groups.lag_listing import group_item
-from logctl.admin.groups.lag_window import Window
+from logctl.admin.groups.lag.alerts import alerts
+from logctl.admin.groups.lag.listing import group_item
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, share_lag
+from logctl.admin.groups.lag.window import Window
 from logctl.client.admin.group_kinds import NOWHERE, SHARE, Group, Member
 from logctl.client.admin.share_windows import ReportedWindow, ShareReport, StoredFront
 

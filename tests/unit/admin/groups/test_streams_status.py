@@ -7,10 +7,10 @@ from support.fakes.scripted import ScriptedCluster
 
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import ClusterTarget
-from logctl.admin.groups import lag as lags
-from logctl.admin.groups.lag import GroupLag, PartitionLag
-from logctl.admin.groups.lag_listing import group_item
-from logctl.admin.groups.lag_window import Window
+from logctl.admin.groups.lag import measure as lags
+from logctl.admin.groups.lag.listing import group_item
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.window import Window
 from logctl.admin.groups.streams_status import statuses_of
 from logctl.cli.shell.session import connected
 from logctl.client.admin.group_kinds import NOWHERE, STREAMS, Group, Member

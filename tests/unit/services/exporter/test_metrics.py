@@ -14,7 +14,7 @@ from support.fakes.scripted_logs import ScriptedLogs
 from support.ports import free_port
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.groups.lag import PartitionLag
+from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
 from logctl.client.connections import Client, parse_addresses

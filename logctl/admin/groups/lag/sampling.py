@@ -8,10 +8,10 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups
-from logctl.admin.groups.lag_alerts import Alerts
-from logctl.admin.groups.lag_listing import group_item
-from logctl.admin.groups.lag_monitor import LagMonitor
-from logctl.admin.groups.lag_verdict import PATIENCE_S
+from logctl.admin.groups.lag.alerts import Alerts
+from logctl.admin.groups.lag.listing import group_item
+from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag.verdict import PATIENCE_S
 from logctl.admin.wording import counted, listed
 
 _MAX_INTERVALS: Final = 12

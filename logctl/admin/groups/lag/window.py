@@ -12,8 +12,8 @@ from functools import cached_property
 from statistics import median_high
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag import GroupLag, PartitionLag
-from logctl.admin.groups.lag_verdict import (
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.verdict import (
     PATIENCE_S,
     RECENT_S,
     LagFacts,

@@ -62,7 +62,7 @@ class Alerts(NamedTuple):
 
     def fails(self, groups: Iterable[Mapping[str, Any]]) -> bool:
         """Return whether a group has the verdict of --fail-on, or a worse verdict."""
-        from logctl.admin.groups.lag_verdict import SEVERITY
+        from logctl.admin.groups.lag.verdict import SEVERITY
 
         if self.fail_on is None:
             return False
@@ -77,7 +77,7 @@ def alerts(lag: str | None, time_lag: str | None, fail_on: FailOn | None) -> Ale
 
 def worst_first(group: Mapping[str, Any]) -> tuple[int, float]:
     """Return a sort key: the worst verdict first, and the largest lag first among equals."""
-    from logctl.admin.groups.lag_verdict import SEVERITY
+    from logctl.admin.groups.lag.verdict import SEVERITY
 
     return -SEVERITY[group["diagnosis"]], -(group["total_lag"] or 0)
 

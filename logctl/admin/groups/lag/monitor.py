@@ -7,8 +7,8 @@ from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
-from logctl.admin.groups.lag import GroupLag, lag_of_groups
-from logctl.admin.groups.lag_window import JudgedGroup, Window
+from logctl.admin.groups.lag.measure import GroupLag, lag_of_groups
+from logctl.admin.groups.lag.window import JudgedGroup, Window
 from logctl.admin.groups.markers import MarkerFilter
 from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.client.admin.group_kinds import SHARE

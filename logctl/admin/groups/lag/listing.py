@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.groups.lag_words import Level, Word, level_of, remedy_of, word_of
+from logctl.admin.groups.lag.words import Level, Word, level_of, remedy_of, word_of
 from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
     DETAIL_COLUMNS,
@@ -27,10 +27,10 @@ from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.groups.groups import FoundGroups
-    from logctl.admin.groups.lag import GroupLag, PartitionLag
-    from logctl.admin.groups.lag_monitor import LagMonitor
-    from logctl.admin.groups.lag_verdict import LagVerdict
-    from logctl.admin.groups.lag_window import JudgedGroup
+    from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.groups.lag.monitor import LagMonitor
+    from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.admin.groups.lag.window import JudgedGroup
 
 
 class LaggingPartition(TypedDict):

@@ -48,7 +48,7 @@ from functools import lru_cache
 from itertools import pairwise, takewhile
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag_words import Word
+from logctl.admin.groups.lag.words import Word
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 
