@@ -75,6 +75,12 @@ class ResourceKind(NamedTuple):
     """A failed step may have taken effect, so an undo includes the step."""
     not_restored: tuple[str, ...] = ()
     """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
+    check_new_plan: str = ""
+    """(plan, session) -> plan. Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
+    check_stored_steps: str = ""
+    """(steps, session, id of the undone plan or None). Refuses steps from a file or the journal that no longer fit."""
+    preview_lines: str = ""
+    """(step) -> the lines that a preview shows below a step of this kind."""
 
     @property
     def observer(self) -> str:

@@ -1,10 +1,10 @@
 """One change from its plan to its verification, for every front end: nothing here prints or asks.
 
-    run = plan_change(session, operation)       or `resume_plan` what is left of a plan that was begun or kept in a file
-    run.plan                                    the steps that are left, to be shown
-    run.validate()                              has the cluster check them
-    run.guard_decision(answer)                          what must be confirmed, if anything
-    for event in run.events(answer): ...        executes and verifies
+    run = plan_or_continue(session, operation)    or `plan_undo`, `plan_resume`, or `resume_plan` for a plan file
+    run.plan                                      the steps that are left, to be shown
+    run.validate()                                has the cluster check them
+    run.guard_decision(answer)                    what must be confirmed, if anything
+    for event in run.events(answer): ...          executes and verifies
 
 `cancel` may be called from another thread. No further step is begun then, and the one under way is not waited for; the
 journal keeps the change as interrupted, so that it can be resumed or undone.
@@ -16,20 +16,21 @@ import os
 import time
 from collections.abc import Generator, Iterable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, raise_refusal
 from logctl.admin.changes.guard import Facts, GuardDecision, GuardVerdict, rule
 from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import is_read_only_shell, refuse_empty_variables
-from logctl.admin.plugins import service_commands
+from logctl.admin.plugins import ResourceKind, load, service_commands
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
+from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, StalePlan, Unreachable, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
@@ -57,6 +58,13 @@ class Origin(NamedTuple):
 UNNAMED: Final = Origin()
 
 
+@runtime_checkable
+class _Continuable(Protocol):
+    """An operation that continues its interrupted plan when the command is repeated."""
+
+    def interrupted(self, session: Session) -> JournalledPlan | None: ...
+
+
 class ChangeRun:
     """A plan on its way. `plan` has what is left of `whole_plan`; `origin` is written to the journal."""
 
@@ -82,7 +90,7 @@ class ChangeRun:
             self.plan = self.plan._replace(consequences=consequences)
 
     def guard_decision(self, answer: Confirmation) -> GuardDecision:
-        """Whether the change may run, must be confirmed first, or is refused."""
+        """Return whether the change may run, must be confirmed first, or is refused."""
         decision = guard_decision(self.session, self.plan, answer)
         self._was_asked |= decision.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
         return decision
@@ -164,33 +172,67 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         plan = plan._replace(cluster_id=snapshot.cluster_id)
     if snapshot.services:
         plan = plan._replace(services=snapshot.services, service_ids=snapshot.service_ids)
-    if any(step.action == "machine.uninstall" for step in plan.steps):
-        from logctl.admin.remote.removal import checked_removal
-
-        plan = checked_removal(plan, session)
+    for kind in _step_kinds(plan):
+        if kind.check_new_plan:
+            plan = load(kind.check_new_plan)(plan, session)
     run = ChangeRun(session, plan, origin)
-    return _with_checked_moves(run) if origin.undoes else run
+    return _rechecked(run) if origin.undoes else run
 
 
-def _with_checked_moves(run: ChangeRun) -> ChangeRun:
-    """Return the run, unless its steps move replicas to a broker that has stopped since they were planned."""
-    if any(step.action == "replicas.move" for step in run.plan.steps):
-        from logctl.admin.moves.destinations import refuse_stopped_destinations
+def plan_or_continue(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
+    """Continue the operation's interrupted plan, if the journal has such a plan and it is not stale. Otherwise plan the
+    operation anew."""
+    if isinstance(operation, _Continuable):
+        operation.check()
+        if (record := operation.interrupted(session)) is not None:
+            with suppress(StalePlan):
+                run = plan_resume(session, record, origin)
+                session.front_end.note(f"continuing the interrupted plan {record.plan_id} from the audit journal")
+                return run
+    return plan_change(session, operation, origin)
 
-        refuse_stopped_destinations(run.plan.steps, run.session, run.origin.undoes)
+
+def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
+    """Plan the undo of a plan of the journal. Raises Declined if that plan is running or was undone, and otherwise as
+    `UndoPlan.plan`."""
+    from logctl.admin.changes.undo import UndoPlan
+
+    record.refuse_unsettled("undone")
+    return plan_change(session, UndoPlan(record), origin._replace(undoes=record.plan_id))
+
+
+def plan_resume(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:
+    """Plan the rest of a plan of the journal, with a note if no step is left. Raises Declined if that plan is running
+    or was undone, and otherwise as `resume_plan`."""
+    record.refuse_unsettled("resumed")
+    run = resumed_run(session, record, origin._replace(resumes=record.plan_id))
+    if not run.plan.steps:
+        run.plan = run.plan._replace(notes=(f"every step of plan {record.plan_id} in the audit journal is done",))
+    return run
+
+
+def _step_kinds(plan: Plan) -> list[ResourceKind]:
+    return [resource_kind(name) for name in dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)]
+
+
+def _rechecked(run: ChangeRun) -> ChangeRun:
+    """Check steps that were planned earlier against the present cluster, and return the run."""
+    for kind in _step_kinds(run.plan):
+        if kind.check_stored_steps:
+            load(kind.check_stored_steps)(run.plan.steps, run.session, run.origin.undoes)
     return run
 
 
 def resume_plan(
     session: Session, plan: Plan, source: str, origin: Origin = UNNAMED, done: Iterable[int] = ()
 ) -> ChangeRun:
-    """What is left of a plan that was made earlier; `done` are the steps known to be done, and `source` names the plan
-    in messages.
+    """Return the run of what is left of an earlier plan. `done` are the steps known to be done, and `source` names the
+    plan in messages.
 
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
     planned nor as the plan wants it. Raises OperationFailed if replicas would move to a broker that is not running.
     """
-    return _with_checked_moves(_left_of(session, plan, source, origin, done))
+    return _rechecked(_left_of(session, plan, source, origin, done))
 
 
 def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: Iterable[int]) -> ChangeRun:
@@ -211,19 +253,19 @@ def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: It
 
 
 def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> ChangeRun:
-    """What is left of a plan of the journal. Nothing is left of a plan that ended as done, even if the old state is
-    back. Raises as `resume_plan`."""
+    """Return the run of what is left of a plan of the journal. Nothing is left of a plan that ended as done, even if
+    the old state is back. Raises as `resume_plan`."""
     from logctl.admin.changes.history import DONE
 
     plan, source = record.plan(), f"plan {record.plan_id}"
     run = _left_of(session, plan, source, origin, record.done)
     if record.outcome == DONE and run.plan.steps:
         return _left_of(session, plan._replace(steps=(), changes=()), source, origin, ())
-    return _with_checked_moves(run)
+    return _rechecked(run)
 
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:
-    """A message for each serious finding of the named checks, with the topic, broker or node concerned."""
+    """Return a message for each serious finding of the named checks, with the topic, broker or node concerned."""
     from logctl.admin.causes.evidence import finding_text
     from logctl.admin.nodes import checks
 
@@ -231,15 +273,15 @@ def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline
 
 
 def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardDecision:
-    """The guard's decision about a plan in this session. Raises UsageError if an empty variable has led to the default
-    cluster."""
+    """Return the guard's decision about a plan in this session. Raises UsageError if an empty variable has led to the
+    default cluster."""
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
     return rule(plan, facts(session.guard, session.context, session.expected_cluster_id, answer))
 
 
 def _changes_named_service(session: Session, plan: Plan) -> bool:
-    """Whether the plan changes only a registry or a Connect cluster that a flag or a variable names."""
+    """Return whether the plan changes only a registry or a Connect cluster that a flag or a variable names."""
     if not (session.target.broker_optional and plan.services):
         return False
     from logctl.admin.contexts.services import overriding_urls
@@ -248,7 +290,7 @@ def _changes_named_service(session: Session, plan: Plan) -> bool:
 
 
 def facts(level: str, context: str | None, expected_cluster_id: str | None, answer: Confirmation) -> Facts:
-    """What the guard's decision rests on, with what the environment says."""
+    """Return what the guard's decision rests on, with what the environment says."""
     return Facts(
         level=level,
         context=context,
@@ -261,7 +303,7 @@ def facts(level: str, context: str | None, expected_cluster_id: str | None, answ
 
 
 def refuse(decision: GuardDecision) -> None:
-    """Raises Declined for a ruling that refuses."""
+    """Raise Declined if the decision is a refusal."""
     if decision.verdict is GuardVerdict.REFUSE:
         raise Declined(decision.sentence, decision.hint)
 

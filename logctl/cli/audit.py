@@ -127,13 +127,13 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     Example:
       logctl audit resume last --dry-run
     """
-    from logctl.cli.shell.change import resume
+    from logctl.admin.runner import Origin, plan_resume
+    from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
     record = _history().to_resume(required(plan_id, UNNAMED))
-    record.refuse_unsettled("resumed")
     with connected(_target(call.target, record), call.timeout) as session:
-        return resume(session, record, call.flags)
+        return carry_out(plan_resume(session, record, Origin(call.flags.command)), call.flags)
 
 
 @journal_command
@@ -148,14 +148,13 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     Example:
       logctl audit undo last --dry-run
     """
-    from logctl.admin.changes.undo import UndoPlan
-    from logctl.cli.shell.change import change
+    from logctl.admin.runner import Origin, plan_undo
+    from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
     record = _history().to_undo(required(plan_id, UNNAMED))
-    record.refuse_unsettled("undone")
     with connected(_target(call.target, record), call.timeout) as session:
-        return change(session, UndoPlan(record), call.flags, undoes=record.plan_id)
+        return carry_out(plan_undo(session, record, Origin(call.flags.command)), call.flags)
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------

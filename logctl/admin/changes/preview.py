@@ -18,11 +18,12 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral
+from logctl.admin.plugins import load
 from logctl.admin.wording import counted
 
 _SHOWN: Final = 20
 _TITLE_CELLS: Final = 100
-_INDENT: Final = "  "
+INDENT: Final = "  "
 SHELL_HINT: Final = "-v shows all"
 
 DrawTable = Callable[[Sequence[Column], Sequence[Mapping[str, Any]]], str]
@@ -67,7 +68,7 @@ class Preview(NamedTuple):
         the terminal; without one no line is wrapped."""
         blocks = [
             self._heading(width) if self.verdict else "",
-            lines_text(self.consequences, width, _INDENT if self.verdict else ""),
+            lines_text(self.consequences, width, INDENT if self.verdict else ""),
             lines_text(self.steps, width),
             *(draw(table.columns, table.rows) + lines_text(below, width) for table, below in self.tables),
             lines_text(self.differences),
@@ -90,7 +91,7 @@ def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: s
         if width is None or line.role not in (LineRole.PLAIN, LineRole.WARNING) or len(lead + text) <= width:
             pieces.append(lead + text)
         else:
-            indents: dict[str, Any] = {"initial_indent": lead, "subsequent_indent": " " * len(lead) or _INDENT * 2}
+            indents: dict[str, Any] = {"initial_indent": lead, "subsequent_indent": " " * len(lead) or INDENT * 2}
             pieces += textwrap.wrap(text, width, break_long_words=False, break_on_hyphens=False, **indents)
     return "".join(f"{piece}\n" for piece in pieces)
 
@@ -249,19 +250,15 @@ def _step_line(step: Step, *, is_marked: bool) -> PreviewLine:
 
 
 def _texts(step: Step) -> Iterator[PreviewLine]:
-    """Yield what states cannot show: the changed lines of a schema or of a connector's settings, and the files that
-    are written to a machine."""
-    yield from (_text_line(line, _INDENT) for line in step.arguments.get("diff", ()))
-    if step.action == "machine.install":
-        for path, text in step.arguments["files"].items():
-            yield PreviewLine(f"{path}:", lead=_INDENT)
-            yield from (PreviewLine(line, LineRole.ASIDE, _INDENT * 2) for line in text.splitlines())
-        for path, lines in step.arguments.get("differences", {}).items():
-            yield PreviewLine(f"{path}:", lead=_INDENT)
-            yield from (_text_line(line, _INDENT * 2) for line in lines)
+    """Yield what states cannot show: the changed lines of a schema or of a connector's settings, and the lines that
+    the step's kind adds."""
+    yield from (diff_line(line, INDENT) for line in step.arguments.get("diff", ()))
+    if name := resource_kind(step.action.partition(".")[0]).preview_lines:
+        yield from load(name)(step)
 
 
-def _text_line(line: str, lead: str) -> PreviewLine:
+def diff_line(line: str, lead: str) -> PreviewLine:
+    """Return a line of a diff, with the role that its first character gives."""
     return PreviewLine(line, _SIGNS.get(line[:1], LineRole.ASIDE), lead)
 
 
@@ -272,7 +269,7 @@ def _resource_text(change: Change) -> str:
 
 def _resource_line(change: Change) -> PreviewLine:
     sign = "+" if change.before is None else "-" if change.after is None else "~"
-    return _text_line(f"{sign} {_resource_text(change)}", _INDENT)
+    return diff_line(f"{sign} {_resource_text(change)}", INDENT)
 
 
 def _difference(change: Change) -> Iterator[PreviewLine]:
@@ -281,8 +278,8 @@ def _difference(change: Change) -> Iterator[PreviewLine]:
         after = {key: None for key, value in before.items() if value is not None}
     for key, value in after.items():
         if value is None:
-            yield _text_line(f"- {key}: {before.get(key)}", _INDENT)
+            yield diff_line(f"- {key}: {before.get(key)}", INDENT)
         elif before.get(key) is None:
-            yield _text_line(f"+ {key}: {value}", _INDENT)
+            yield diff_line(f"+ {key}: {value}", INDENT)
         elif before[key] != value:
-            yield _text_line(f"~ {key}: {before[key]} -> {value}", _INDENT)
+            yield diff_line(f"~ {key}: {before[key]} -> {value}", INDENT)

@@ -135,6 +135,7 @@ _KAFKA: Final = (
         shown_by="partition list",
         consequences=_assessors("moves:of_moved_replicas"),
         preview_table="logctl.admin.moves.journalled:grid_table",
+        check_stored_steps="logctl.admin.moves.destinations:refuse_stopped_destinations",
     ),
     ResourceKind("moves", observe="logctl.admin.moves.reassignments:observe_moves"),
     ResourceKind("move-facts", observe="logctl.admin.moves.facts:observe_facts"),
@@ -210,7 +211,13 @@ _KAFKA: Final = (
         "throttles", "logctl.admin.moves.owned_throttles", "observe_throttles", shown_by="reassign throttle show"
     ),
     ResourceKind(
-        "machine", "logctl.admin.remote.machines", "observe_machines", shown_by="node logs", needs_broker=False
+        "machine",
+        "logctl.admin.remote.machines",
+        "observe_machines",
+        shown_by="node logs",
+        needs_broker=False,
+        check_new_plan="logctl.admin.remote.removal:checked_removal",
+        preview_lines="logctl.admin.remote.install_preview:file_lines",
     ),
     ResourceKind(
         "unit",

@@ -81,6 +81,8 @@ def _members(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> 
 
 def checked_removal(plan: Plan, session: Session) -> Plan:
     """The plan with its effect on the cluster in the preview. Raises Declined for a node that the cluster needs."""
+    if all(step.action != UNINSTALL for step in plan.steps):
+        return plan
     known = inventory(session.context)[1]
     names = select(known, [step.arguments["node"] for step in plan.steps if step.action == UNINSTALL])
     ids = {int(known[name].node_id or 0) for name in names}

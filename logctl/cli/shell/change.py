@@ -11,13 +11,12 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Protocol, runtime_checkable
 
-from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Operation, Unresolved
 from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.changes.preview import preview, service_lines
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, resume_plan, resumed_run
+from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, plan_or_continue, resume_plan
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.confirm import confirm, confirm_plan, warn_of
@@ -29,13 +28,6 @@ from logctl.cli.shell.progress import Account
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
 from logctl.common.files.sizes import OUTPUT_MAX_BYTES, OUTPUT_VALUES_MAX, VALUES_MAX
-
-
-@runtime_checkable
-class _Continuable(Protocol):
-    """An operation that continues its interrupted plan when the command is repeated."""
-
-    def interrupted(self, session: Session) -> JournalledPlan | None: ...
 
 
 @runtime_checkable
@@ -52,9 +44,8 @@ class _OffersChoices(Protocol):
     def choices(self) -> View: ...
 
 
-def change(session: Session, operation: Operation | Unresolved, flags: ChangeFlags, undoes: str | None = None) -> int:
-    """Plan the operation and carry it out as the flags say; returns the exit code. `undoes`: the id of the plan that it
-    takes back."""
+def change(session: Session, operation: Operation | Unresolved, flags: ChangeFlags) -> int:
+    """Plan the operation and carry it out as the flags say; returns the exit code."""
     if isinstance(operation, _OffersChoices):
         output.lay_out(operation.choices(), output.Layout(flags.form, True))
         return Exit.DONE
@@ -62,8 +53,7 @@ def change(session: Session, operation: Operation | Unresolved, flags: ChangeFla
         # A wrong name or a guard ends the command now, not at the first failure that is to be repaired.
         first = plan_change(session, operation, Origin(flags.command))
         return _preview(first, flags) if flags.dry_run else _repeat(first, operation, flags)
-    run = _continuation(session, operation, flags)
-    return carry_out(run or plan_change(session, operation, Origin(flags.command, undoes=undoes)), flags)
+    return carry_out(plan_or_continue(session, operation, Origin(flags.command)), flags)
 
 
 @termination_as_interrupt()
@@ -79,21 +69,6 @@ def _repeat(first: ChangeRun, operation: _Repeated, flags: ChangeFlags) -> int:
                 output.warn(error.message)
             output.flush()
     return Exit.DONE
-
-
-def _continuation(session: Session, operation: Operation | Unresolved, flags: ChangeFlags) -> ChangeRun | None:
-    if not isinstance(operation, _Continuable):
-        return None
-    operation.check()
-    if (record := operation.interrupted(session)) is None:
-        return None
-    origin = Origin(flags.command, resumes=record.plan_id)
-    try:
-        run = resumed_run(session, record, origin)
-    except StalePlan:
-        return None
-    output.note(f"continuing the interrupted plan {record.plan_id} from the audit journal")
-    return run
 
 
 def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
@@ -114,15 +89,6 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
         run.validate()
     except UsageError as error:
         raise UsageError(f"{path}: {error.message}", error.hint) from None
-    return carry_out(run, flags)
-
-
-def resume(session: Session, record: JournalledPlan, flags: ChangeFlags) -> int:
-    """Do what is left of a plan of the journal; returns the exit code. Raises as `carry_out_file`."""
-    origin = Origin(flags.command, resumes=record.plan_id)
-    run = resumed_run(session, record, origin)
-    if not run.plan.steps:
-        run.plan = run.plan._replace(notes=(f"every step of plan {record.plan_id} in the audit journal is done",))
     return carry_out(run, flags)
 
 

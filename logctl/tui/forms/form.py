@@ -69,10 +69,10 @@ class HandMadeForm(FormModel):
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Plan the request in a worker thread, and return the main lines of its preview. Raises LogctlError."""
-        from logctl.admin.runner import plan_change
+        from logctl.admin.runner import plan_or_continue
 
         assert isinstance(request.task, ChangeTask)
-        run = plan_change(session, request.task.operation(request.arguments))
+        run = plan_or_continue(session, request.task.operation(request.arguments))
         run.validate()
         shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
         lines = consequence_rows(shown, run.plan.warnings, width, self.advice)

@@ -66,7 +66,7 @@ class ChangeTask:
         return operation
 
     def maker(self, arguments: Arguments, command: str) -> MakeRun:
-        from logctl.admin.runner import Origin, plan_change
+        from logctl.admin.runner import Origin, plan_or_continue
 
         operation = self.operation(arguments)
         password = next(iter(self._passwords(arguments).values()), None)
@@ -74,7 +74,11 @@ class ChangeTask:
         def make(session: Session) -> ChangeRun:
             if password is not None:
                 session = session._replace(front_end=session.front_end._replace(ask_new=lambda _: password.reveal()))
-            return plan_change(session, operation, Origin(command))
+            run = plan_or_continue(session, operation, Origin(command))
+            if run.origin.resumes:
+                line = f"continuing the interrupted plan {run.origin.resumes}"
+                run.plan = run.plan._replace(summary=(line, *run.plan.summary))
+            return run
 
         return make
 

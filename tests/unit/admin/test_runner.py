@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -15,7 +16,16 @@ from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Risk
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
-from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, resume_plan
+from logctl.admin.runner import (
+    ChangeRun,
+    Confirmation,
+    Origin,
+    plan_change,
+    plan_or_continue,
+    plan_resume,
+    plan_undo,
+    resume_plan,
+)
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, Declined, OperationFailed
@@ -126,3 +136,22 @@ def test_without_a_journal_the_front_end_is_warned(session: Session, monkeypatch
     monkeypatch.setenv("LOGCTL_JOURNAL", "off")
     first, *_ = ChangeRun(session, fake_resources.painting("a")).events(YES)
     assert isinstance(first, Unjournalled)
+
+
+def test_a_repeated_operation_continues_its_interrupted_plan(session: Session) -> None:
+    events = ChangeRun(session, fake_resources.painting("a", "b")).events(YES)
+    while not isinstance(next(events), ItemDone):
+        pass
+    events.close()
+    run = plan_or_continue(session, SimpleNamespace(check=lambda: None, interrupted=lambda session: kept()))
+    assert (run.origin.resumes, [step.sentence for step in run.plan.steps]) == (kept().plan_id, ["paint b red"])
+
+
+def test_an_undone_plan_is_neither_undone_again_nor_resumed(session: Session) -> None:
+    list(ChangeRun(session, fake_resources.painting("a")).events(YES))
+    record = kept()
+    list(plan_undo(session, record).events(YES))
+    assert (kept().undoes, colours()) == (record.plan_id, ["white", "white"])
+    for plan in (plan_undo, plan_resume):
+        with pytest.raises(Declined):
+            plan(session, read_history(Journal()).find(record.plan_id))
