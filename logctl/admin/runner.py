@@ -26,7 +26,7 @@ from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
-from logctl.admin.contexts.target import is_read_only_shell, refuse_empty_variables
+from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import ResourceKind, load, service_commands
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -190,6 +190,13 @@ def plan_or_continue(session: Session, operation: Operation | Unresolved, origin
                 session.front_end.note(f"continuing the interrupted plan {record.plan_id} from the audit journal")
                 return run
     return plan_change(session, operation, origin)
+
+
+def journalled_target(given: ClusterTarget, record: JournalledPlan) -> ClusterTarget:
+    """Return the cluster and the services on which to resume or undo a plan: those given, or else the plan's own."""
+    services = record.document.get("services") or {}
+    given = given._replace(services={**services, **given.services}, broker_optional=bool(services))
+    return recorded_target(given, record)
 
 
 def plan_undo(session: Session, record: JournalledPlan, origin: Origin = UNNAMED) -> ChangeRun:

@@ -11,12 +11,11 @@ from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, recorded_target, required
+from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.history import History, JournalledPlan
-    from logctl.admin.contexts.session import ClusterTarget
+    from logctl.admin.changes.history import History
 
 PlanId = Annotated[
     str | None,
@@ -127,12 +126,12 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     Example:
       logctl audit resume last --dry-run
     """
-    from logctl.admin.runner import Origin, plan_resume
+    from logctl.admin.runner import Origin, journalled_target, plan_resume
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
     record = _history().to_resume(required(plan_id, UNNAMED))
-    with connected(_target(call.target, record), call.timeout) as session:
+    with connected(journalled_target(call.target, record), call.timeout) as session:
         return carry_out(plan_resume(session, record, Origin(call.flags.command)), call.flags)
 
 
@@ -148,12 +147,12 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     Example:
       logctl audit undo last --dry-run
     """
-    from logctl.admin.runner import Origin, plan_undo
+    from logctl.admin.runner import Origin, journalled_target, plan_undo
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
     record = _history().to_undo(required(plan_id, UNNAMED))
-    with connected(_target(call.target, record), call.timeout) as session:
+    with connected(journalled_target(call.target, record), call.timeout) as session:
         return carry_out(plan_undo(session, record, Origin(call.flags.command)), call.flags)
 
 
@@ -181,14 +180,6 @@ def _states(given: list[str] | None) -> set[str]:
                 f"choose from: {', '.join(STATES)}",
             )
     return set(given or ())
-
-
-def _target(given: ClusterTarget, record: JournalledPlan) -> ClusterTarget:
-    """What the flags say; where they name no cluster, the one that the change was made on."""
-    services = record.document.get("services") or {}
-    return recorded_target(
-        given._replace(services={**services, **given.services}, broker_optional=bool(services)), record
-    )
 
 
 def _of_journal(history: History) -> dict[str, Any]:

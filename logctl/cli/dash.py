@@ -80,14 +80,6 @@ RecordFile = Annotated[
 ]
 
 
-def named_cluster(bootstrap: str | None, context: str | None) -> tuple[str | None, str | None]:
-    """-b and -C, or their environment variables. Unlike the options, the variables may be set beside --demo."""
-    return (
-        bootstrap or os.environ.get("LOGCTL_BOOTSTRAP_SERVER") or None,
-        context or os.environ.get("LOGCTL_CONTEXT") or None,
-    )
-
-
 def register(app: typer.Typer) -> None:
     """Add `logctl dash`."""
     app.command("dash")(dash_command)
@@ -146,10 +138,10 @@ def dash_command(
     if demo:
         _show_demo(view, about, read_only, record, properties, incidents or ())
         return
-    from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+    from logctl.admin.contexts.target import chosen_target, resolve_connection
     from logctl.tui.run import run
 
-    target = ClusterTarget(*named_cluster(bootstrap, context), command_config, properties)
+    target = chosen_target(bootstrap, context, command_config, properties)
     _note_recording(
         run(target, resolve_connection(target, ask_unseen), view, about, read_only=read_only, record=record)
     )

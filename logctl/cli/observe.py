@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from logctl.cli.dash import Bootstrap, CommandConfig, Context, named_cluster
+from logctl.cli.dash import Bootstrap, CommandConfig, Context
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
@@ -60,11 +60,11 @@ def observe_command(
         raise UsageError("no file was given to record the cluster's state to: add --record FILE")
     every_s = parse_duration_s(every)
     length_s = None if length is None else parse_duration_s(length)
-    from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+    from logctl.admin.contexts.target import chosen_target, resolve_connection
     from logctl.tui.data.cluster import ShownCluster
     from logctl.tui.recordings.observe import ClusterObserver
 
-    target = ClusterTarget(*named_cluster(bootstrap, context), command_config)
+    target = chosen_target(bootstrap, context, command_config)
     cluster = ShownCluster(target, resolve_connection(target, ask_unseen), read_only=True)
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     observer = ClusterObserver(cluster, record, every_s)

@@ -18,7 +18,6 @@ from logctl.cli.shell.command import (
     journal_command,
     local_listing,
     reading,
-    recorded_target,
     required,
 )
 from logctl.cli.shell.exits import Exit
@@ -458,4 +457,6 @@ def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
 
 def _target(given: ClusterTarget, record: PlaybookRecord) -> ClusterTarget:
     """What the flags say; where they name no cluster, the one that the run was begun on."""
+    from logctl.admin.contexts.target import recorded_target
+
     return recorded_target(given._replace(services={**record.services, **given.services}), record)

@@ -19,7 +19,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn, Protocol
 
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.connections import Client, parse_addresses, refuse_credentials
@@ -32,6 +32,8 @@ if TYPE_CHECKING:
     from logctl.security.channel import Access
     from logctl.security.secret_sources import Ask
 
+BOOTSTRAP_VARIABLE: Final = "LOGCTL_BOOTSTRAP_SERVER"
+CONTEXT_VARIABLE: Final = "LOGCTL_CONTEXT"
 _CONFIRM_S: Final = 3.0
 
 
@@ -49,6 +51,42 @@ class ClusterTarget(NamedTuple):
     broker_optional: bool = False
     is_temporary: bool = False
     is_mirror_side: bool = False
+
+
+class RecordedCluster(Protocol):
+    """How a plan or a playbook run of the journal reached its cluster."""
+
+    context: str | None
+    bootstrap: str
+    brokers: str
+    command_config: str | None
+
+
+def chosen_target(
+    bootstrap: str | None = None,
+    context: str | None = None,
+    command_config: str | None = None,
+    properties: Sequence[str] = (),
+) -> ClusterTarget:
+    """Return the cluster that the arguments name. The address and the context default to their environment
+    variables."""
+    return ClusterTarget(
+        bootstrap or os.environ.get(BOOTSTRAP_VARIABLE) or None,
+        context or os.environ.get(CONTEXT_VARIABLE) or None,
+        command_config,
+        properties,
+    )
+
+
+def recorded_target(given: ClusterTarget, record: RecordedCluster) -> ClusterTarget:
+    """Return the cluster that the flags name, or else the cluster of a recorded change or playbook run."""
+    if given.bootstrap is not None or given.context is not None:
+        return given
+    config = given.command_config or record.command_config
+    if record.context is not None:
+        return given._replace(context=record.context, command_config=config)
+    addresses = dict.fromkeys(filter(None, f"{record.bootstrap},{record.brokers}".split(",")))
+    return given._replace(bootstrap=",".join(addresses) or None, command_config=config)
 
 
 def named_cluster(word: str) -> ClusterTarget:
@@ -122,7 +160,7 @@ def is_read_only_shell() -> bool:
 def refuse_empty_variables(what: str) -> None:
     """Refuse a change of the default cluster if a variable that names a cluster is set but empty: the script may have
     meant another cluster. `what`: 'delete topic orders'. Raises UsageError."""
-    for variable in ("LOGCTL_BOOTSTRAP_SERVER", "LOGCTL_CONTEXT"):
+    for variable in (BOOTSTRAP_VARIABLE, CONTEXT_VARIABLE):
         if os.environ.get(variable) == "":
             raise UsageError(
                 f"cannot {what}: {variable} is set but empty, and nothing else names the cluster",

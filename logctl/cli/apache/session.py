@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open_session
+from logctl.admin.contexts.target import chosen_target
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
 from logctl.client.deadline import Backoff
@@ -33,7 +34,7 @@ def connected(
     does. `own`: properties that the script carries out itself (`client_properties`)."""
     target = ClusterTarget(
         given.text("bootstrap-server"),
-        os.environ.get("LOGCTL_CONTEXT") or None,
+        chosen_target().context,
         given.text("command-config"),
         [text for text in given.texts("command-property") if text.partition("=")[0] not in own],
     )

@@ -42,10 +42,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from logctl.admin.catalogue.read_registry import Poll, Repeat
-    from logctl.admin.changes.history import JournalledPlan
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import ClusterTarget
-    from logctl.admin.playbooks.runs import PlaybookRecord
     from logctl.cli.shell.change_flags import ChangeFlags
 
 Command = Callable[..., Any]
@@ -215,17 +213,6 @@ class CommonOptions(NamedTuple):
     flags: ChangeFlags
 
 
-def recorded_target(given: ClusterTarget, record: JournalledPlan | PlaybookRecord) -> ClusterTarget:
-    """Return the cluster that the flags name, or else the cluster of a recorded change or playbook run."""
-    if given.bootstrap is not None or given.context is not None:
-        return given
-    config = given.command_config or record.command_config
-    if record.context is not None:
-        return given._replace(context=record.context, command_config=config)
-    addresses = dict.fromkeys(filter(None, f"{record.bootstrap},{record.brokers}".split(",")))
-    return given._replace(bootstrap=",".join(addresses) or None, command_config=config)
-
-
 def journal_command(command: Callable[..., int | None]) -> Command:
     """Decorate a command that resumes or undoes a change of the journal: (CommonOptions, ...) -> exit code."""
 
@@ -366,45 +353,45 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
     names a cluster."""
     from pathlib import Path
 
-    from logctl.admin.contexts.session import ClusterTarget
+    from logctl.admin.contexts.target import chosen_target
 
     for name, flag in _NAMING_CLUSTER.items():
         if common.get(name) == "":  # an unset variable must not select the default cluster
             raise UsageError(f"the value of {flag} is empty", f"give {flag} a value, or leave {flag} out")
+    target = chosen_target(
+        common["bootstrap"], common["context"], common["command_config"], tuple(common["properties"] or ())
+    )
     if common.get("to_cluster") is not None:
-        common = _with_to_cluster(common)
-    bootstrap = common["bootstrap"]
-    if data is not None and not (bootstrap or common["context"] or common["command_config"] or common["properties"]):
+        named = _to_cluster(common)
+        target = target._replace(bootstrap=named.bootstrap, context=named.context)
+    bootstrap = target.bootstrap
+    if data is not None and not (bootstrap or target.context or target.command_config or target.properties):
         from logctl.local.local_nodes import addresses_in
 
         bootstrap = ",".join(addresses_in(Path(data).absolute()))
         if not bootstrap:
             hint = "start a node with `logctl up`, or name a cluster with -b"
             raise UsageError(f"no broker runs in the data folder {data}", hint)
-    return ClusterTarget(
-        bootstrap,
-        common["context"],
-        common["command_config"],
-        tuple(common["properties"] or ()),
+    return target._replace(
+        bootstrap=bootstrap,
         services={name: url for name in KINDS if (url := common.get(f"{name}_url"))},
         broker_optional=common["broker_optional"],
     )
 
 
-def _with_to_cluster(common: dict[str, Any]) -> dict[str, Any]:
-    """Return the flags with the cluster of --to. --to takes precedence over the environment, and is refused beside -b
+def _to_cluster(common: dict[str, Any]) -> ClusterTarget:
+    """Return the cluster of --to, which takes precedence over the environment, and is refused beside -b
     or -C."""
 
-    from logctl.admin.contexts.target import named_cluster
+    from logctl.admin.contexts.target import BOOTSTRAP_VARIABLE, CONTEXT_VARIABLE, named_cluster
 
-    for name, flag, variable in (("bootstrap", "-b", "LOGCTL_BOOTSTRAP_SERVER"), ("context", "-C", "LOGCTL_CONTEXT")):
+    for name, flag, variable in (("bootstrap", "-b", BOOTSTRAP_VARIABLE), ("context", "-C", CONTEXT_VARIABLE)):
         if common[name] and common[name] != os.environ.get(variable):
             raise UsageError(
                 f"--to and {flag} both name {common['to_names']}, so they cannot be combined",
                 f"give either --to or {flag}, not both",
             )
-    named = named_cluster(common["to_cluster"])
-    return common | {"bootstrap": named.bootstrap, "context": named.context}
+    return named_cluster(common["to_cluster"])
 
 
 def _layout(common: dict[str, Any]) -> Layout:

@@ -8,6 +8,8 @@ import typer
 
 from logctl.cli.shell.output import Format
 
+# `chosen_target` in admin/contexts/target.py applies the two variables for every front end. They are also declared
+# here, for the help and for the commands that read an inventory without connecting.
 Bootstrap = Annotated[
     str | None,
     typer.Option(
