@@ -167,7 +167,7 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
         [planned_item(one) for one in planned.steps],
         playbook=playbook.name,
         cluster_id=planned.cluster_id,
-        warnings=list(planned.warnings),
+        warnings=planned.whole().document_warnings(),
     )
     return view._replace(code=Exit.REFUSED if planned.refusals else Exit.DONE)
 

@@ -9,6 +9,8 @@ from typing import Annotated, Any, Final, NamedTuple, TypedDict, TypeVar
 
 _Assessor = TypeVar("_Assessor")
 NOTES_ONLY: Final[set[object]] = set()
+ALSO_IN_WARNINGS: Final = ("access-lost", "members-removed", "writes-blocked")
+"""The kinds whose warnings JSON also lists under `warnings`, where scripts written for release 0.3 look for them."""
 
 
 class Severity(IntEnum):

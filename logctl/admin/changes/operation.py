@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, Protocol, runtime_checkable
 
-from logctl.admin.changes.consequence import Consequence
+from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Severity
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -96,6 +96,15 @@ class Plan(NamedTuple):
         missing = sorted(self.implied - {change.resource for change in self.changes})
         return self._replace(changes=(*self.changes, *(Change(resource, {}, {}) for resource in missing)))
 
+    def document_warnings(self) -> list[str]:
+        """Return the `warnings` of JSON output: the plan's own, then the consequences of ALSO_IN_WARNINGS."""
+        sentences = dict.fromkeys(
+            entry.sentence
+            for entry in self.consequences or ()
+            if entry.kind in ALSO_IN_WARNINGS and entry.severity is Severity.WARNING
+        )
+        return [*self.warnings, *(sentence for sentence in sentences if sentence not in self.warnings)]
+
     def document(self) -> dict[str, Any]:
         """Return the plan as a JSON document without secrets. `plan_files.py` reads the document to carry out the plan
         later."""
@@ -110,7 +119,7 @@ class Plan(NamedTuple):
                 ],
                 "steps": [_step_document(step) for step in self.steps],
                 "notes": self.notes,
-                "warnings": self.warnings,
+                "warnings": self.document_warnings(),
                 "wants": _wants_document(self.wants),
                 **({"summary": self.summary} if self.summary else {}),
                 **({"consequences": [entry.document() for entry in self.consequences]} if self.consequences else {}),

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
+from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, warning
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
@@ -47,13 +48,23 @@ def plan_from(document: object, where: str) -> Plan:
         changes=tuple(_change(entry) for entry in node["changes"].each()),
         steps=tuple(_step(entry) for entry in node["steps"].each()),
         notes=node["notes"].texts(),
-        warnings=node["warnings"].texts(),
+        warnings=_own_warnings(node),
         cluster_id=node["cluster_id"].text_or_none(),
         wants=_wants(node["wants"]),
         summary=node["summary"].texts(),
         services=_named_texts(node["services"]),
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
     ).with_implied_changes()
+
+
+def _own_warnings(plan: _Node) -> tuple[str, ...]:
+    """Return the warnings that do not repeat a consequence. Consequences are computed anew, with current figures."""
+    repeated = set()
+    for entry in plan["consequences"].each():
+        kind, message, advice, label = (str(entry[name].value or "") for name in ("kind", "message", "advice", "label"))
+        if kind in ALSO_IN_WARNINGS:
+            repeated.add(warning(kind, message, advice)._replace(label=label).sentence)
+    return tuple(text for text in plan["warnings"].texts() if text not in repeated)
 
 
 def _named_texts(node: _Node) -> dict[str, str]:

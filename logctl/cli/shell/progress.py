@@ -152,7 +152,7 @@ class Account:
                 for event in self._reported()
             ],
             "notes": [*self.plan.notes, *(event.sentence for event in self.seen if event.sentence)],
-            "warnings": list(self.plan.warnings),
+            "warnings": self.plan.document_warnings(),
             **({"consequences": consequences} if consequences else {}),
             "complete": not self.failed,
             "errors": [
