@@ -60,9 +60,9 @@ class AccessCase(NamedTuple):
 
 
 class Explanation(NamedTuple):
-    """`allowed` is None when it depends on a setting or host that is not known. `rules`: the ACLs that apply, the
-    one that decides first. `changes`: commands that turn the answer, all of them together. `acl_decides` is False where
-    a cluster without ACLs decides, against all of `rules`."""
+    """The decision on one access case, with its reason. `allowed` is None when it depends on a setting or host that is
+    not known. `rules`: the ACLs that apply, the one that decides first. `changes`: commands that turn the answer, all
+    of them together. `acl_decides` is False where a cluster without ACLs decides, against all of `rules`."""
 
     case: AccessCase
     allowed: bool | None

@@ -96,7 +96,8 @@ class CreateToken(NamedTuple):
 
 
 class ChangeTokenExpiry(NamedTuple):
-    """`verb`: renew or expire. The token then ends `period_ms` from now, or earlier at a limit of the cluster."""
+    """Change when a delegation token expires. `verb`: renew or expire. The token then ends `period_ms` from now, or
+    earlier at a limit of the cluster."""
 
     verb: str
     token_id: str

@@ -29,7 +29,8 @@ class ListedConsequence(TypedDict):
 
 
 class Consequence(NamedTuple):
-    """`kind` and `fields` are stable and meant for programs: 'records-deleted', {'topic': 'orders', 'records': 40}.
+    """One effect of a plan. `kind` and `fields` are stable and meant for programs: 'records-deleted', {'topic':
+    'orders', 'records': 40}.
 
     `message` says the same in one sentence, `advice` how to avoid the consequence. Consequences with a `label`, such as
     'Loses access', are shown as aligned rows.

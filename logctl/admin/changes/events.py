@@ -53,7 +53,7 @@ class PlanBegun(NamedTuple):
 
 
 class StepStarted(NamedTuple):
-    """`number` counts from 1, among the `total` steps of this run."""
+    """A step has begun. `number` counts from 1, among the `total` steps of this run."""
 
     step: Step
     number: int

@@ -42,8 +42,8 @@ _SIGNS: Final = {"+": LineRole.ADDED, "-": LineRole.REMOVED, "~": LineRole.CHANG
 
 
 class PreviewLine(NamedTuple):
-    """`lead` stands before the text, and a wrapped text continues below its own start. `mark` follows the text, in the
-    colour of `risk`."""
+    """One line of a preview. `lead` stands before the text, and a wrapped text continues below its own start. `mark`
+    follows the text, in the colour of `risk`."""
 
     text: str
     role: LineRole = LineRole.PLAIN

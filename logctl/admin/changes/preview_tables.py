@@ -15,8 +15,8 @@ from logctl.admin.plugins import load
 
 
 class PreviewTable(NamedTuple):
-    """`covers`: the changes that the rows show. `legend`: the meaning of the symbols in the cells. `for_width`:
-    returns the same rows laid out for so many cells, if the table has a layout of its own."""
+    """One table of a preview. `covers`: the changes that the rows show. `legend`: the meaning of the symbols in the
+    cells. `for_width`: returns the same rows laid out for so many cells, if the table has a layout of its own."""
 
     columns: Sequence[Column]
     rows: Sequence[Mapping[str, Any]]

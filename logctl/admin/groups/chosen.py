@@ -12,7 +12,8 @@ from logctl.common.patterns import is_pattern, matching, report_listed, require_
 
 
 class ChosenGroups(NamedTuple):
-    """`names` are taken as they are written, `patterns` match as in a shell, `every` is each group of the cluster."""
+    """The groups that a change selects. `names` are taken as they are written, `patterns` match as in a shell, `every`
+    is each group of the cluster."""
 
     names: tuple[str, ...] = ()
     patterns: tuple[str, ...] = ()

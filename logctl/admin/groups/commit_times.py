@@ -77,8 +77,9 @@ def _held(cluster: Cluster, numbers: Collection[int], deadline: Deadline) -> dic
 
 
 class GroupActivity(NamedTuple):
-    """`commits_ms`: the newest commit that was found, by group and topic. `changed`: the groups with a record of their
-    members. `searched`: the groups of which every record in the wanted time was read."""
+    """What the offsets topic shows of the recent activity of groups. `commits_ms`: the newest commit that was found, by
+    group and topic. `changed`: the groups with a record of their members. `searched`: the groups of which every record
+    in the wanted time was read."""
 
     commits_ms: dict[tuple[str, str], int]
     changed: set[str]

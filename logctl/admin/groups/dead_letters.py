@@ -23,8 +23,8 @@ CREATE_SETTING: Final = "errors.deadletterqueue.auto.create.topics.enable"
 
 
 class DeadLetterTopic(NamedTuple):
-    """`fault`: None if the topic is fit; only with 'read-by-group' does an unfit topic take records. `prefix`: what
-    brokers require of the topic's name."""
+    """The dead-letter topic of a share group. `fault`: None if the topic is fit; only with 'read-by-group' does an
+    unfit topic take records. `prefix`: what brokers require of the topic's name."""
 
     name: str
     fault: Literal["missing", "not-enabled", "wrong-prefix", "feature-off", "compacted", "read-by-group"] | None

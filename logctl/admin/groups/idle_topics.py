@@ -20,7 +20,8 @@ from logctl.client.admin.partition_offsets import edges
 
 
 class IdleTopics(NamedTuple):
-    """`unchecked`: by topic, why it is unknown whether the topic is idle."""
+    """The topics that are neither written nor read. `unchecked`: by topic, why it is unknown whether the topic is
+    idle."""
 
     names: list[str]
     unchecked: dict[str, str]

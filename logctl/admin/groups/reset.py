@@ -58,7 +58,8 @@ class ResetTo(Enum):
 
 
 class ResetTarget(NamedTuple):
-    """`value`: the offset, the shift in records, or milliseconds since 1970."""
+    """The position that a reset moves a group to. `value`: the offset, the shift in records, or milliseconds since
+    1970."""
 
     to: ResetTo
     value: int = 0

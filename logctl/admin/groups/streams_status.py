@@ -31,7 +31,7 @@ _REMEDIES: Final[Mapping[StatusCode, str]] = {
 
 
 class TopologyStatus(NamedTuple):
-    """`advice`: the remedy, where that depends on the group."""
+    """A fault of a streams group's topics or topology. `advice`: the remedy, where that depends on the group."""
 
     code: StatusCode
     detail: str

@@ -13,14 +13,14 @@ from logctl.common.errors import LogctlError
 
 
 class TopicReader(NamedTuple):
-    """`members`: those of the group that are assigned partitions of the topic."""
+    """A group that reads a topic. `members`: those of the group that are assigned partitions of the topic."""
 
     group: str
     members: int
 
 
 class FoundReaders(NamedTuple):
-    """`failures`: why groups may be missing, by group or `broker N`."""
+    """The groups that read each topic. `failures`: why groups may be missing, by group or `broker N`."""
 
     by_topic: dict[str, list[TopicReader]]
     failures: dict[str, LogctlError]

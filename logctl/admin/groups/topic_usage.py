@@ -33,7 +33,8 @@ _NAMED_AT_MOST: Final = 100
 
 
 class FoundUsage(NamedTuple):
-    """`failures`: why last writes or readers are missing. An unknown size or retention is no failure."""
+    """The usage of each topic. `failures`: why last writes or readers are missing. An unknown size or retention is no
+    failure."""
 
     by_topic: dict[str, TopicUsage]
     failures: dict[str, LogctlError]

@@ -35,7 +35,7 @@ class ByteRates(NamedTuple):
 
 
 class LogSample(NamedTuple):
-    """`log_dirs`: by broker. `taken_s`: by a monotonic clock."""
+    """One reading of the brokers' log directories. `log_dirs`: by broker. `taken_s`: by a monotonic clock."""
 
     topics: Mapping[str, Topic]
     log_dirs: Mapping[int, Sequence[BrokerLogDir]]

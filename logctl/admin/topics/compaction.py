@@ -83,7 +83,8 @@ class CompactedReplica(NamedTuple):
 
 
 class CompactionStatus(NamedTuple):
-    """`is_exact`: brokers have reported it; otherwise it comes from sizes and settings."""
+    """The compaction state of replicas. `is_exact`: brokers have reported it; otherwise it comes from sizes and
+    settings."""
 
     replicas: list[CompactedReplica]
     failures: dict[str, LogctlError]
@@ -275,7 +276,8 @@ def _own(config: Config | None) -> str | None:
 
 
 class TriggerCompaction(NamedTuple):
-    """`settings`: what the topics have of their own, by topic and name. `left_open`: their killed triggers."""
+    """Compact the given partitions now. `settings`: what the topics have of their own, by topic and name. `left_open`:
+    their killed triggers."""
 
     places: tuple[TopicPartition, ...]
     settings: Mapping[str, Mapping[str, str | None]]

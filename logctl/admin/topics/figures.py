@@ -20,9 +20,9 @@ _RATE_WINDOW_MAX_S: Final = 120.0
 
 
 class TopicFigures(NamedTuple):
-    """None: not reported. `records`: the offsets between start and end, an upper limit in a compacted topic.
-    `retention_ms` and `retention_bytes`: -1 for no limit. `last_write_ms`, `last_write_doubt`: as `LastWrite` has
-    them, if the meter reads them."""
+    """A topic's record count, rate and retention. None: not reported. `records`: the offsets between start and end, an
+    upper limit in a compacted topic. `retention_ms` and `retention_bytes`: -1 for no limit. `last_write_ms`,
+    `last_write_doubt`: as `LastWrite` has them, if the meter reads them."""
 
     name: str
     records: int | None

@@ -28,8 +28,8 @@ _TOPICS: Final = {topic.role: topic for topic in (*(t for plugin in plugins() fo
 
 
 class ServiceTopic(NamedTuple):
-    """`content` is None for a program that is no service of logctl. Unless `is_certain`, the topic has a service's
-    name, and its records do not confirm the name."""
+    """A topic that holds the state of a service. `content` is None for a program that is no service of logctl. Unless
+    `is_certain`, the topic has a service's name, and its records do not confirm the name."""
 
     content: StateTopic | None
     reason: str

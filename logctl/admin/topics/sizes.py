@@ -36,8 +36,9 @@ class OnBroker(NamedTuple):
 
 
 class TopicSize(NamedTuple):
-    """`leader_bytes` None: the leader of a partition did not report it. `all_bytes` is the sum of the reported sizes;
-    `complete`: every broker with a replica reported. `tier`: None unless the topic is tiered."""
+    """The disk space of one topic. `leader_bytes` None: the leader of a partition did not report it. `all_bytes` is the
+    sum of the reported sizes; `complete`: every broker with a replica reported. `tier`: None unless the topic is
+    tiered."""
 
     name: str
     partitions: int
@@ -57,7 +58,7 @@ class TopicSize(NamedTuple):
 
 
 class Sizes(NamedTuple):
-    """`sample`: the answers, from which a later look works out the bytes written."""
+    """The sizes of the selected topics. `sample`: the answers, from which a later look works out the bytes written."""
 
     topics: list[TopicSize]
     failures: dict[str, LogctlError]

@@ -20,7 +20,8 @@ from logctl.wire.primitives import MalformedMessage
 
 
 class MetadataFollower:
-    """`changed`: the ids of the segments with an event since the first `catch_up`."""
+    """Follows the metadata topic, and keeps a catalogue of the remote segments. `changed`: the ids of the segments with
+    an event since the first `catch_up`."""
 
     def __init__(self, cluster: Cluster, deadline: Deadline, timeout_s: float, show: Callable[[str], None]) -> None:
         self.catalogue = SegmentCatalogue()

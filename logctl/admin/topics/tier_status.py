@@ -119,7 +119,7 @@ class TopicTier(NamedTuple):
 
 
 class BrokerTier(NamedTuple):
-    """`url`: None without a store, or without the right to see it."""
+    """The state of tiered storage on one broker. `url`: None without a store, or without the right to see it."""
 
     broker: int
     has_store: bool
@@ -129,8 +129,8 @@ class BrokerTier(NamedTuple):
 
 
 class TierStatus(NamedTuple):
-    """`topics`: by name, in order. `brokers`: those that answer DescribeTieredStorage. `failures`: why something is
-    missing or unknown, by name."""
+    """The state of tiered storage in a cluster. `topics`: by name, in order. `brokers`: those that answer
+    DescribeTieredStorage. `failures`: why something is missing or unknown, by name."""
 
     topics: dict[str, TopicTier]
     brokers: list[BrokerTier]

@@ -40,7 +40,8 @@ class PolicyArguments(TypedDict):
 
 
 class CompactedTopic(NamedTuple):
-    """`is_left_open`: the topic has temporary settings of a killed trim in place of `own`."""
+    """A compacted topic that is to be trimmed. `is_left_open`: the topic has temporary settings of a killed trim in
+    place of `own`."""
 
     topic_id: str
     own: OwnSettings

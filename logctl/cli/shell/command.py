@@ -225,7 +225,8 @@ def journal_command(command: Callable[..., int | None]) -> Command:
 
 
 class StartingOptions(NamedTuple):
-    """`typed`: the names of the common flags on the command line, without those from the environment."""
+    """The common flags of a command that starts nodes. `typed`: the names of the common flags on the command line,
+    without those from the environment."""
 
     common: CommonOptions
     plan_file: str | None
@@ -380,8 +381,7 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
 
 
 def _to_cluster(common: dict[str, Any]) -> ClusterTarget:
-    """Return the cluster of --to, which takes precedence over the environment, and is refused beside -b
-    or -C."""
+    """Return the cluster of --to, which takes precedence over the environment, and is refused beside -b or -C."""
 
     from logctl.admin.contexts.target import BOOTSTRAP_VARIABLE, CONTEXT_VARIABLE, named_cluster
 

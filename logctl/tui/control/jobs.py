@@ -120,7 +120,7 @@ class Job:
         self.grid_moves: Sequence[GridMove] = ()
         self.checklist: Checklist | None = None
         self.preview: Preview | None = None
-        self.ruling: GuardDecision | None = None
+        self.decision: GuardDecision | None = None
         self.progress = JobProgress()
         self.question = ""
         """The purpose of the password, or the question of an approval."""
@@ -292,9 +292,9 @@ class Job:
             self.progress = JobProgress(*self.moves or ())
 
     def _confirmation(self, run: JobRun) -> Confirmation:
-        self.ruling = run.guard_decision(Confirmation(can_ask=True))
-        if self.ruling.verdict is GuardVerdict.GO:
-            self.ruling = GuardDecision(
+        self.decision = run.guard_decision(Confirmation(can_ask=True))
+        if self.decision.verdict is GuardVerdict.GO:
+            self.decision = GuardDecision(
                 GuardVerdict.ASK
             )  # a key may be pressed by mistake, so there is always a preview
         self._wait_for_answer(JobState.READY)

@@ -210,8 +210,8 @@ class JobScreen(PanelScreen):
     @property
     def _name_to_type(self) -> str:
         """What must be typed to confirm the change; empty where a key is enough."""
-        ruling = self.job.ruling
-        return ruling.name if ruling is not None and ruling.verdict is GuardVerdict.ASK_NAME else ""
+        decision = self.job.decision
+        return decision.name if decision is not None and decision.verdict is GuardVerdict.ASK_NAME else ""
 
     @property
     def _takes_text(self) -> bool:

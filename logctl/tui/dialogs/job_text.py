@@ -29,9 +29,9 @@ _STEP_ROLES: Final = {
 
 def refusal_of(job: Job) -> str:
     """Why the guard does not let the job run; empty where it may."""
-    if job.ruling is None or job.ruling.verdict is not GuardVerdict.REFUSE:
+    if job.decision is None or job.decision.verdict is not GuardVerdict.REFUSE:
         return ""
-    return job.cluster.refusal or job.ruling.sentence
+    return job.cluster.refusal or job.decision.sentence
 
 
 def status_lines(job: Job, width: int) -> list[Line]:

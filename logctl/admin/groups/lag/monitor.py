@@ -20,8 +20,9 @@ if TYPE_CHECKING:
 
 
 class LagMonitor:
-    """`looks`: how many were made. `patience_s`: how long a partition may stand still before it counts as stalled;
-    None: by the group's commit interval. `topics`: as `lag_of_groups` has it."""
+    """Samples the lag of groups repeatedly, and judges each group by its samples. `looks`: how many were made.
+    `patience_s`: how long a partition may stand still before it counts as stalled; None: by the group's commit
+    interval. `topics`: as `lag_of_groups` has it."""
 
     def __init__(
         self,

@@ -97,13 +97,13 @@ class LagFacts(NamedTuple):
 
 
 class LagVerdict(NamedTuple):
-    """`word` None: it cannot be determined, and `reason` says why. Recent rates in records a second, None from
-    a single look; `catch_up_s` None when there is nothing to catch up, or no sign that it ever will be;
-    `never`: at these rates the lag never reaches zero. Of a partition, `still_s`: how long its position has stood with
-    records unread; `commit_interval_s`: the longest time between two of its moves, if two were seen.
-    `blocked_s`: how long the transaction of a blocked partition has been open, at least. `patience_s`: how long the
-    group's commit interval lets a position stand. `may_block`: an open transaction can still make the verdict
-    'blocked'."""
+    """The verdict on the lag of a partition or a group. `word` None: it cannot be determined, and `reason` says why.
+    Recent rates in records a second, None from a single look; `catch_up_s` None when there is nothing to catch up, or
+    no sign that it ever will be; `never`: at these rates the lag never reaches zero. Of a partition, `still_s`: how
+    long its position has stood with records unread; `commit_interval_s`: the longest time between two of its moves, if
+    two were seen. `blocked_s`: how long the transaction of a blocked partition has been open, at least. `patience_s`:
+    how long the group's commit interval lets a position stand. `may_block`: an open transaction can still make the
+    verdict 'blocked'."""
 
     word: Word | None
     reason: str
