@@ -16,7 +16,7 @@ _TIMEOUT_S: Final = 5.0
 
 
 class KeySample(NamedTuple):
-    """`superseded`: records of the sample that a later record with the same key follows."""
+    """The number of sampled records, and how many of them a later record with the same key supersedes."""
 
     records: int
     superseded: int

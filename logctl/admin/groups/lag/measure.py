@@ -24,6 +24,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterable, Mapping
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
@@ -388,7 +389,7 @@ def _lag(
                 for number in without[topic]
                 if number not in committed
             ]
-        of_topic.sort(key=_number)
+        of_topic.sort(key=attrgetter("partition"))
         rows += of_topic
     return GroupLag(group, tuple(rows), statuses)
 
@@ -464,10 +465,6 @@ def _share_row(
     return row._replace(committed=begins, front_until=latest if lag != 0 and latest > begins else None)
 
 
-def _number(entry: PartitionLag) -> int:
-    return entry.partition
-
-
 # -- the records themselves --------------------------------------------------------------------------------------------
 
 
@@ -489,10 +486,7 @@ def add_time_lag(
     if not ends:
         return lags
     first_records = oldest_unread(cluster, ends, failures if times else {}, deadline)
-    return [
-        group._replace(partitions=tuple(_with_time_lag(entry, first_records) for entry in group.partitions))
-        for group in lags
-    ]
+    return _with_first_records(lags, first_records)
 
 
 def oldest_unread(
@@ -536,12 +530,7 @@ def _without_markers(
         if entry.committed is not None and entry.end is not None and entry.end > entry.committed and not entry.is_shared
     }
     first_records = dict.fromkeys(markers.without_records(cluster, ends, deadline), OldestUnread(None, None, True))
-    if not first_records:
-        return lags
-    return [
-        group._replace(partitions=tuple(_with_time_lag(entry, first_records) for entry in group.partitions))
-        for group in lags
-    ]
+    return _with_first_records(lags, first_records) if first_records else lags
 
 
 def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
@@ -578,12 +567,10 @@ def _unread_ends(lags: Iterable[GroupLag], at_most: int | None) -> dict[Position
     return ends
 
 
-def _first_of_each(
-    spans: Mapping[tuple[str, int, int], Span],
-) -> tuple[dict[TopicPartition, Span], dict[tuple[str, int, int], Span]]:
+def _first_of_each(spans: Mapping[Position, Span]) -> tuple[dict[TopicPartition, Span], dict[Position, Span]]:
     """Split the spans into one span for each partition and the rest, because a Fetch can name a partition only once."""
     wave: dict[TopicPartition, Span] = {}
-    left: dict[tuple[str, int, int], Span] = {}
+    left: dict[Position, Span] = {}
     for (topic, number, begin), span in spans.items():
         if (topic, number) in wave:
             left[topic, number, begin] = span
@@ -592,7 +579,11 @@ def _first_of_each(
     return wave, left
 
 
-def _with_time_lag(entry: PartitionLag, first_records: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
+def _with_first_records(lags: list[GroupLag], records: Mapping[Position, OldestUnread]) -> list[GroupLag]:
+    return [lag._replace(partitions=tuple(_with_time_lag(entry, records) for entry in lag.partitions)) for lag in lags]
+
+
+def _with_time_lag(entry: PartitionLag, first_records: Mapping[Position, OldestUnread]) -> PartitionLag:
     if not entry.lag or entry.committed is None:
         return entry
     oldest = first_records.get((entry.topic, entry.partition, entry.aged_offset))
