@@ -20,6 +20,7 @@ def test_a_request_that_has_timed_out_sends_nothing_more(tmp_path):
     )
     with running_node(tmp_path) as node, Client(parse_addresses(node.address)) as client:
         address = client.entrance(Deadline(30))
+        client.ask(address, MetadataRequest(topics=[]), Deadline(30))  # no batch is sent before the cluster is checked
         node.pause()
         with pytest.raises(DeadlineExceeded):
             client.ask(address, request, Deadline(0.3))
