@@ -19,6 +19,7 @@ def test_unmarked(): os.system("true")
 """,
     "simulation/test_marked.py": "pytestmark = pytest.mark.integration\ndef test_process(): os.system('true')",
     "integration/test_nodes.py": """
+def test_long_scenario(): pass
 def test_cluster(): os.system("true")
 @pytest.mark.smoke
 def test_smoke(): os.system("true")
@@ -32,6 +33,7 @@ def test_java(): os.system("true")
 QUICK = {"unit": "PASSED", "smoke": "PASSED", "bundled_engine": "PASSED", "unmarked": "FAILED"}
 INTEGRATION = dict.fromkeys(("slow", "process", "cluster"), "PASSED")
 INTEROP = dict.fromkeys(("java", "longest"), "PASSED")
+RELEASE = {"long_scenario": "PASSED"}
 
 
 def run_pytest(folder, files, *arguments):
@@ -40,6 +42,7 @@ def run_pytest(folder, files, *arguments):
         path = folder / "tests" / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"import os, pytest\n{source}")
+    (folder / "tests/release_stage.txt").write_text("# A comment\n\nintegration/*::test_long_\n")
     env = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     env |= {"PYTHONPATH": str(Path(__file__).parents[1]), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     command = [sys.executable, "-m", "pytest", "-v", "-p", "xdist.plugin", "-p", "support.selection", *arguments]
@@ -51,11 +54,12 @@ def run_pytest(folder, files, *arguments):
     [
         ([], QUICK),
         (["--rest"], INTEGRATION | INTEROP),
-        (["--all"], QUICK | INTEGRATION | INTEROP),
-        (["tests"], QUICK | INTEGRATION | INTEROP),
+        (["--all"], QUICK | INTEGRATION | INTEROP | RELEASE),
+        (["tests"], QUICK | INTEGRATION | INTEROP | RELEASE),
         (["--stage", "quick"], QUICK),
         (["--stage", "integration"], INTEGRATION),
         (["--stage", "interop"], INTEROP),
+        (["--stage", "release"], RELEASE),
     ],
 )
 def test_each_test_is_in_exactly_one_set(tmp_path, arguments, outcomes):

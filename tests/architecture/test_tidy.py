@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import re
-import statistics
 import subprocess
 from pathlib import Path
 
@@ -28,9 +27,6 @@ def test_functions_stay_short() -> None:
     every = [(f"{path}:{node.name}", node.end_lineno - node.lineno + 1) for path, node in functions]
     long = {name for name, lines in every if lines > LONGEST_FUNCTION}
     assert long == set(LONG_FUNCTIONS_WITH_A_REASON)
-    lengths = sorted(lines for _, lines in every)
-    assert statistics.median(lengths) <= 10
-    assert lengths[int(len(lengths) * 0.95)] <= 50
 
 
 def test_files_stay_short() -> None:

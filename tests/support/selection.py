@@ -3,6 +3,7 @@
     pytest                        the quick set: unit tests, short simulations and the smoke tests; needs Python alone
     pytest --stage integration    the other tests that need Python and at most small programs, such as sshd or zsh
     pytest --stage interop        the tests that need a JVM, another server, or a client in another language
+    pytest --stage release        the long tests that tests/release_stage.txt lists
     pytest --rest                 the stages integration and interop in one run
     pytest --all                  every test
     pytest PATH                   every test of that file or folder, in one process unless -n is given
@@ -17,13 +18,14 @@ import os
 import re
 import sys
 from collections.abc import Generator
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
 import pytest
 from support.scheduling import HalfForInterop
 
-STAGES: Final = ("quick", "integration", "interop")
+STAGES: Final = ("quick", "integration", "interop", "release")
 PROCESS_FOLDERS: Final = ("tests/integration/", "tests/interop/")
 """The tests in these folders may start processes."""
 LONGEST_FILES: Final = (
@@ -156,11 +158,21 @@ def _order(item: pytest.Item) -> tuple[bool, list[str]]:
 
 def _stage(item: pytest.Item) -> str:
     marks = _marks(item)
+    if _release_pattern(item.config.rootpath).match(item.nodeid):
+        return "release"
     if "java" in marks or (item.nodeid.startswith("tests/interop/") and "smoke" not in marks):
         return "interop"
     if "slow" in marks or (_may_start_processes(item) and "smoke" not in marks):
         return "integration"
     return "quick"
+
+
+@cache
+def _release_pattern(root: Path) -> re.Pattern[str]:
+    """Return a pattern for the ids of the tests in the stage `release`."""
+    lines = (root / "tests" / "release_stage.txt").read_text(encoding="utf-8").splitlines()
+    entries = (re.escape(line).replace(r"\*", ".*") for line in lines if line and not line.startswith("#"))
+    return re.compile(f"tests/(?:{'|'.join(entries)})")
 
 
 def _may_start_processes(item: pytest.Item) -> bool:

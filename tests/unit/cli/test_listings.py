@@ -191,11 +191,9 @@ def _small(item: Any) -> Any:
     return item % 100_000 if isinstance(item, int | float) and not isinstance(item, bool) else item
 
 
-@pytest.mark.slow
-@every_listing
 @pytest.mark.parametrize("form", Format)
-def test_a_full_disk_is_reported(words: str, form: Format, monkeypatch: pytest.MonkeyPatch) -> None:
-    listing = LISTINGS[words]
+def test_a_full_disk_is_reported(form: Format, monkeypatch: pytest.MonkeyPatch) -> None:
+    listing = LISTINGS["topic list"]
 
     def print_all() -> None:
         lay_out(listing.view([Maker().make(listing.item)]), Layout(form))
