@@ -95,5 +95,6 @@ nav:
   - Internals:
       - internals/architecture.md
       - internals/fault-testing.md
+      - internals/releasing.md
       - internals/benchmarks.md
       - internals/decisions/README.md

@@ -11,7 +11,7 @@ from support.generators.cli_page import INDEX, PAGES, SCHEMAS, Command, commands
 
 from logctl.cli.completion.complete import TREE, locate
 
-GENERATE = "generate it again: PYTHONPATH=tests python tests/support/generators/cli_page.py"
+GENERATE = "generate it again: .ci/generate"
 COMMANDS = commands()
 command_tree = cache(completion_tree.command_tree)
 """Made once: it takes half a second."""

@@ -8,6 +8,4 @@ from support.generators.page_tables import DOCS, current_text, pages_with_tables
 
 @pytest.mark.parametrize("page", pages_with_tables(), ids=lambda page: str(page.relative_to(DOCS)))
 def test_the_tables_are_current(page):
-    assert page.read_text(encoding="utf-8") == current_text(page), (
-        "write them again with: PYTHONPATH=tests python tests/support/generators/page_tables.py"
-    )
+    assert page.read_text(encoding="utf-8") == current_text(page), "write them again with: .ci/generate"

@@ -10,6 +10,4 @@ PAGE = Path(__file__).parents[2] / "docs/reference/protocol.md"
 
 
 def test_the_protocol_page_is_current() -> None:
-    assert PAGE.read_text(encoding="utf-8") == page(), (
-        "write it anew with: python tests/support/generators/protocol_page.py > docs/reference/protocol.md"
-    )
+    assert PAGE.read_text(encoding="utf-8") == page(), "write it anew with: .ci/generate"
