@@ -28,7 +28,9 @@ def min_isr_for_checks(cluster: Cluster, topics: Iterable[str], deadline: Deadli
     """Return the min.insync.replicas of each topic, or UNREADABLE. Topics that were deleted meanwhile are left out.
     Raises Unreachable and DeadlineExceeded."""
     described = describe_each(cluster, [Entity("topic", name) for name in topics], deadline, ["min.insync.replicas"])
-    minimum = {entity.name: int(configs[0].value) for entity, configs in described.answers.items() if configs}
+    minimum = {
+        entity.name: int(configs[0].value or UNREADABLE) for entity, configs in described.answers.items() if configs
+    }
     for entity, error in described.missing.items():
         if isinstance(error, AccessDenied):
             minimum[entity.name] = UNREADABLE

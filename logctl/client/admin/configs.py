@@ -7,7 +7,7 @@ of any broker in one request.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
@@ -167,7 +167,7 @@ def describe_settings(
 
 def describe_each(
     cluster: Cluster, entities: Iterable[Entity], deadline: Deadline, names: Iterable[str] | None = None
-) -> Gathered[Entity, list[Any]]:
+) -> Gathered[Entity, list[Config]]:
     """Return the settings of each entity, sorted by name; `missing` has the error of each other entity."""
     wanted = None if names is None else list(names)
     chosen = list(dict.fromkeys(entities))
