@@ -227,7 +227,7 @@ def _protocol(name: str, controller: str, *, secure: bool) -> str:
 
 
 def with_listener_for_old_nodes(host: RemoteHost, settings: Settings) -> dict[str, str]:
-    """Releases up to commit fc9c3c0 fetch from a broker without a vote only at a listener named INTERNAL. It is added
+    """Releases up to 0.2 fetch from a broker without a vote only at a listener named INTERNAL. It is added
     to a broker that is open anyway, at the unused port of the controller."""
     listeners = listeners_in(settings)
     is_plain = all(listener.name != "INTERNAL" and is_open(settings, listener) for listener in listeners)

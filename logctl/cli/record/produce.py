@@ -94,7 +94,7 @@ Partitioner = Annotated[
         metavar="NAME",
         help="Hash that places keys: murmur2 (Java), crc32 (librdkafka, kcat), fnv1a (Sarama), fnv1a-reference, "
         "kafkajs-legacy or random; librdkafka's names work too. Default: the property partitioner, or murmur2. "
-        "A warning says if the topic's keys lie otherwise.",
+        "Warns if the topic's existing keys were placed by another partitioner.",
     ),
 ]
 FindKeys = Annotated[

@@ -148,7 +148,10 @@ class Authorization:
     def may(
         self, request: Request[Any], operation: AclOperation, resource: AclResource, name: str, *, reported: bool = True
     ) -> bool:
-        """May the sender do this to the thing called `name`? `reported`: a refusal is one, and not a filter's."""
+        """Return whether the sender may do this to the resource `name`.
+
+        `reported`: log a denial. Pass False when filtering a listing.
+        """
         peer = request.peer
         if self._index is None or peer is HERE:
             return True

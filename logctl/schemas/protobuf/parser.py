@@ -4,7 +4,7 @@ A record names its message by position. Writers that send a descriptor count the
 imply; Java counts the messages that the text declares. So a descriptor is stored as a text that declares these types,
 and the indexes of a stored text are those of its declared messages.
 
-The exception is a text of release f93c5efa, which wrote `map<>` for both forms and counted the implied types. Where
+The exception is a text of release 0.3, which wrote `map<>` for both forms and counted the implied types. Where
 that changes an index, such a text is recognised by its layout: it has no blank line between an implied type and a later
 message. Confluent, Karapace and later releases write one.
 """
@@ -92,7 +92,7 @@ class ProtobufSchema(Schema):
         return self._normalized_text
 
     def identities(self, normalize: bool) -> list[str]:
-        """A text of f93c5efa has no other form: Java's deserializer would misread a writer that counts as it does."""
+        """A text of 0.3 has no other form: Java's deserializer would misread a writer that counts as it does."""
         own = super().identities(normalize)
         return own if self._counts_implied else [*own, self._shape(normalize)]
 
@@ -104,7 +104,7 @@ class ProtobufSchema(Schema):
             identities = type(self)(self._print(entries | self._linked.implied), self.references).identities(normalize)
             return RequestedSchema(identities[0], identities)
         text = self._normalized_text if normalize else self.text
-        # The clients of f93c5efa, which stored this text, sent no text that declares entry types.
+        # The clients of 0.3, which stored this text, sent no text that declares entry types.
         earlier = [] if declared else [self._print(possible, normalize, gap=False)]
         if self._counts_implied:
             text = self._print(_implied_by_descriptor(self.file), normalize)
@@ -126,7 +126,7 @@ class ProtobufSchema(Schema):
 
     @cached_property
     def java_messages(self) -> dict[tuple[int, ...], str]:
-        """For a text of f93c5efa, the full names of the messages that Java gives other indexes, by Java's indexes."""
+        """For a text of 0.3, the full names of the messages that Java gives other indexes, by Java's indexes."""
         schema = self._indexed
         if not schema._counts_implied:
             return {}

@@ -48,7 +48,7 @@ class MirrorProblem(NamedTuple):
 class InstanceStatus(NamedTuple):
     """`state`: running or stopped. `interval_ms`: between two statuses. `away`: source or target, if that cluster does
     not answer. `records` and `size_bytes` count from the start of the instance. `keeps_account` is false for an
-    instance of release f93c5efa."""
+    instance of release 0.3."""
 
     instance: str
     updated_ms: int

@@ -31,7 +31,7 @@ class RecreatedSource(NamedTuple):
 class StoredTopic(NamedTuple):
     """`target_id` is None until the mirror has seen that the target topic holds no other records. Only then does the
     mirror change the topic. `source_id` is the source topic whose settings the copy follows. `settings` is None in
-    the records of release f93c5efa."""
+    the records of release 0.3."""
 
     target_id: bytes | None
     held_back: Mapping[str, str]

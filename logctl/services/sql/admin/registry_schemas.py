@@ -367,7 +367,7 @@ def _has_finer_times(registered: RegisteredCodec) -> bool:
 
 
 def _has_earlier_spelling(registered: RegisteredCodec, name: str) -> bool:
-    """Return whether this is a JSON Schema that only release f93c5efa wrote. Its subject keeps that spelling, because
+    """Return whether this is a JSON Schema that only release 0.3 wrote. Its subject keeps that spelling, because
     Confluent's registry takes the change to `oneOf` for incompatible."""
     from logctl.services.sql.model.row_schemas import json_schema_text
 

@@ -96,7 +96,7 @@ def own_type(part: RecordPart) -> ColumnType:
 
 
 def json_schema_text(root: ColumnType, title: str, *, for_java: bool = True) -> str:
-    """Without `for_java`, the JSON Schema is that of release f93c5efa."""
+    """Without `for_java`, the JSON Schema is that of release 0.3."""
     return json.dumps({"title": title} | _json_schema(root, for_java))
 
 
