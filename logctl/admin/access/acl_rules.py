@@ -51,7 +51,7 @@ def code_of(what: str, word: str) -> int:
 
 
 def word_of(what: str, code: int) -> str:
-    """Return the word of the wire's number; 'code-99' for one that is newer than this table."""
+    """Return the name of a protocol code of the ACL field `what`, or 'code-99' for an unknown code."""
     return _WORDS[what].get(code, f"code-{code}")
 
 

@@ -77,7 +77,7 @@ class WithDashedNames(NamedTuple):
 
 
 def for_partitions(words: tuple[str, ...], build: Build, *, is_strict: bool = False) -> Operation | Unresolved:
-    """Return the operation for arguments of the form TOPIC[:PARTITION,...]. `is_strict`: a dashed partition is
-    refused. Raises UsageError."""
+    """Build the operation for TOPIC[:PARTITION,...] arguments, or defer it if a word such as `orders-0` may name a
+    topic or a partition. `is_strict`: refuse that spelling of a partition. Raises UsageError."""
     operation = build(words)
     return WithDashedNames(words, build, is_strict) if any(map(_DASHED.fullmatch, words)) else operation

@@ -204,7 +204,7 @@ def _listed(topic: Topic, replication_factor: int) -> ListedTopic:
 
 
 def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
-    """Return the topic with the partitions that have one of these faults; as it is, when none is asked about."""
+    """Return the topic with only the partitions that have one of these faults, or whole if `faults` is empty."""
     from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition
 
     if not faults:

@@ -211,7 +211,7 @@ def _describes_all(cluster: Cluster, deadline: Deadline) -> bool:
 
 
 def _in_parts(cluster: Cluster, listed: FoundTopics, deadline: Deadline) -> Iterator[list[Topic]]:
-    """Yield the topics listed, with eligible leaders where the cluster reports them."""
+    """Yield the listed topics in pages, with eligible leaders where the cluster reports them."""
     for start in range(0, max(1, len(listed.topics)), _TOPICS_PER_PAGE):
         part = {topic.name: topic for topic in listed.topics[start : start + _TOPICS_PER_PAGE]}
         if part and cluster.offers("DescribeTopicPartitions"):
