@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import io
+import subprocess
 import sys
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -66,14 +68,16 @@ def test_numpy_starts_no_threads(process: CleanerProcess, log: Log) -> None:
 
 @pytest.mark.parametrize("missing_bytes", [0, 10], ids=["before the answer", "within the request"])
 def test_the_process_ends_quietly_when_the_node_is_killed(
-    log: Log, missing_bytes: int, capfd: pytest.CaptureFixture[str]
+    log: Log, missing_bytes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     request = io.BytesIO()
     cleaner_process._send(request, begun(CleanerProcess(), log)._plan)
+    monkeypatch.setattr(subprocess, "Popen", partial(subprocess.Popen, stderr=subprocess.PIPE))
     with cleaner_process._started() as child:
         child.stdout.close()
         child.stdin.write(request.getvalue()[: request.tell() - missing_bytes])
-    assert capfd.readouterr().err == ""
+        child.stdin.close()
+        assert child.stderr.read() == b""
 
 
 def test_damage_is_reported_with_its_position(process: CleanerProcess, log: Log) -> None:

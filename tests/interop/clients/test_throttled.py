@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -54,8 +55,10 @@ def set_limit(address: str, client_id: str) -> None:
 
 def test_a_greedy_producer_is_throttled_to_its_quota_and_a_polite_one_is_not(tmp_path: Path) -> None:
     window = {"quota.window.num": "2", "quota.window.size.seconds": str(WINDOW_S)}
-    with started("logctl", tmp_path, window) as node:
+    with started("logctl", tmp_path, window) as node, ExitStack() as clients:
         greedy, polite = (ThrottledProducer(node.address, name) for name in ("greedy", "polite"))
+        for producer in (greedy, polite):
+            clients.callback(producer.client.close)
         set_limit(node.address, "greedy")
         began, count = time.monotonic(), round((WINDOW_S + EXCESS_S) * LIMIT / len(RECORD))
         greedy.send(count)
