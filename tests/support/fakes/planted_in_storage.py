@@ -92,7 +92,7 @@ def continues_a_first_copy_from_another_leader(patch: pytest.MonkeyPatch) -> Non
 
 
 STORAGE: dict[Plant, tuple[int, str]] = {
-    keeps_the_checkpoints_of_a_deleted_topic: (20, "early"),
+    keeps_the_checkpoints_of_a_deleted_topic: (17, "early"),
     trusts_the_max_timestamp_of_a_producer: (1, "early"),
     finishes_a_round_of_a_log_that_moves: (2, "clean"),
     removes_the_last_segment_file: (3, "offsets"),
