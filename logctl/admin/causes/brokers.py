@@ -130,6 +130,7 @@ def _broker_down(
         effects=effects_of([finding for finding in found if finding.check != "missing-brokers"]),
         remedies=_start_remedies(evidence, broker, down) + _drain_remedies(evidence, broker, down, damage),
         since_ms=_last_fetch_ms(view, broker),
+        extent=1 + offline + refusing,
     )
 
 
@@ -241,6 +242,7 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
         hint=found[0].hint,
         effects=effects_of(found),
         remedies=[*remedies, *([] if leaderless else [read_remedy("show the quorum", ["cluster", "quorum"])])],
+        extent=len(found),
     )
 
 

@@ -11,6 +11,7 @@ from logctl.admin.causes.emergency_limits import emergency_limit_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
 from logctl.admin.causes.model import KINDS, LEVELS, Cause
+from logctl.admin.causes.mutes import with_mutes
 from logctl.admin.causes.producer_quota import quota_causes, without_quota_removal
 from logctl.admin.causes.services import service_causes
 from logctl.admin.causes.transactions import transaction_causes
@@ -39,7 +40,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
     ]
     if any(cause["kind"] == "disk-filling" for cause in causes):
         causes = without_quota_removal(causes)
-    return sorted(causes, key=lambda cause: _rank(evidence, cause))
+    return sorted(with_mutes(causes, evidence.mutes), key=lambda cause: _rank(evidence, cause))
 
 
 def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int]:

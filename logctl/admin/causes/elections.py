@@ -45,4 +45,5 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
         effects=effects,
         remedies=[elect],
         variant="election",
+        extent=len(waiting),
     )

@@ -14,6 +14,7 @@ from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:
     from logctl.admin.causes.growth import Growth
+    from logctl.admin.causes.mutes import Mute
     from logctl.admin.groups.dead_letters import DeadLetterTopic
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
     from logctl.admin.groups.lag.verdict import LagVerdict
@@ -111,6 +112,7 @@ class Evidence(NamedTuple):
     faults: Mapping[int, NodeFault] = MappingProxyType({})
     producer_quota: ProducerQuota | None = None
     emptied: Mapping[int, LocalNode] = MappingProxyType({})
+    mutes: Mapping[str, Mute] = MappingProxyType({})
     has_groups: bool = True
     emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
     unassigned_groups: Sequence[GroupLag] = ()
@@ -149,6 +151,11 @@ PARTITION_FAULTS: Final = {
 
 def severity_of(findings: Iterable[HealthFinding], at_least: Level = "info") -> Level:
     return min((at_least, *(finding.severity.value for finding in findings)), key=LEVELS.index)
+
+
+def extent_of(findings: Iterable[HealthFinding]) -> int:
+    """Count the affected partitions, and each finding that is not about partitions."""
+    return sum(finding.partitions or 1 for finding in findings)
 
 
 def by_check(findings: Iterable[HealthFinding]) -> dict[str, list[HealthFinding]]:

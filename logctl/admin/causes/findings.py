@@ -13,6 +13,7 @@ from logctl.admin.causes.evidence import (
     Unexplained,
     by_check,
     effects_of,
+    extent_of,
     finding_text,
     partitions_text,
     severity_of,
@@ -107,6 +108,7 @@ def compaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[
             hint=found[0].hint if retried else "free space on the full disk first: compaction needs room for a segment",
             effects=effects_of(found),
             remedies=[change_remedy("retry the compaction", "compact trigger", topics=retried)] if retried else [],
+            extent=len(failed),
         )
 
 
@@ -180,6 +182,7 @@ def _blocking_move(view: ClusterView, found: Sequence[HealthFinding], blocked: l
         effects=effects_of(found),
         remedies=[*faster, change_remedy("cancel the reassignment", "reassign cancel", partitions=blocked)],
         variant="blocking move",
+        extent=len(blocked),
     )
 
 
@@ -204,6 +207,7 @@ def _replication(view: ClusterView, found: Sequence[HealthFinding]) -> Cause:
         effects=map(finding_text, found) if len(found) <= _FEW else effects_of(found),
         remedies=[read_remedy("list the partitions", ["partition", "list", flag])],
         variant="replication",
+        extent=extent_of(found),
     )
 
 
@@ -219,6 +223,7 @@ def _of_check(evidence: Evidence, found: Sequence[HealthFinding], effects: Seque
         hint=first.hint,
         effects=effects_of([*found[1:], *effects]) if not is_per_topic else (),
         remedies=_remedies(evidence.view, first),
+        extent=extent_of(found),
     ) | {"name": f"other {first.check}"}
 
 

@@ -24,6 +24,7 @@ _INFO_CHECKS: Final = {
     "uneven-brokers": "no-preferred-leader",
 }
 """Kind of cause -> the check whose findings it lists at any severity."""
+_NOTES_SHOWN: Final = 3
 
 
 class FoundFault(TypedDict):
@@ -47,6 +48,7 @@ class Health(TypedDict):
     causes: Annotated[
         list[Cause], "root causes of cluster and consumer group problems; they do not affect the health verdict"
     ]
+    muted: Annotated[int, "number of causes that are muted on this machine"]
 
 
 HEALTH = Listing(
@@ -95,6 +97,7 @@ def health_item(report: HealthReport, names: list[str], causes: Sequence[Cause] 
             for one in report.findings
         ],
         "causes": list(causes),
+        "muted": sum(cause["muted_until_ms"] is not None for cause in causes),
     }
 
 
@@ -110,15 +113,39 @@ def folded(view: View, findings: Sequence[HealthFinding]) -> View:
             if not (finding.serious or finding.missing_right or finding.check in covered)
         ]
 
-    return view._replace(nested=view.nested and view.nested._replace(beside_headline=without_cause))
+    def brief(item: Mapping[str, Any]) -> str | None:
+        return _brief_text(item, without_cause(item)) if item["verdict"] == "healthy" else None
+
+    return view._replace(nested=view.nested and view.nested._replace(beside_headline=without_cause, brief=brief))
 
 
 def _health_headline(item: Mapping[str, Any]) -> str:
-    size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
-    lines = [f"cluster {item['name']} is {item['verdict']}: {size}, {counted(len(item['checks']), 'check')}"]
+    lines = [_verdict_line(item)]
     for cause in item["causes"]:
-        lines += _cause_lines(cause)
+        lines += ["", f"muted: {cause['title']}"] if cause["muted_until_ms"] else _cause_lines(cause)
     return "".join(neutral(line) + "\n" for line in lines) + ("\n" if item["causes"] and item["findings"] else "")
+
+
+def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
+    """Return the verdict, a line for each of the first notes, and the warnings in full."""
+    causes = [cause for cause in item["causes"] if not cause["muted_until_ms"]]
+    notes = [cause["title"] for cause in causes if cause["severity"] == "info"]
+    for check in dict.fromkeys(finding["check"] for finding in findings):
+        first, *others = (finding for finding in findings if finding["check"] == check)
+        subject = "" if first["subject"] == "cluster" else f"{subject_text(first['subject'])}: "
+        notes.append(subject + first["sentence"] + (f" (and {len(others):,} similar)" if others else ""))
+    lines = [_verdict_line(item), *(f"note: {note}" for note in notes[:_NOTES_SHOWN])]
+    if notes:
+        hidden = len(notes) - _NOTES_SHOWN
+        lines.append("add -o wide for details" + (f" and {counted(hidden, 'more note')}" if hidden > 0 else ""))
+    lines += (line for cause in causes if cause["severity"] != "info" for line in _cause_lines(cause))
+    return "".join(neutral(line) + "\n" for line in lines)
+
+
+def _verdict_line(item: Mapping[str, Any]) -> str:
+    size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
+    muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
+    return f"cluster {item['name']} is {item['verdict']}: {size}, {counted(len(item['checks']), 'check')}{muted}"
 
 
 def _cause_lines(cause: Cause) -> Iterator[str]:

@@ -79,6 +79,8 @@ class Cause(TypedDict):
     effects: Annotated[list[str], "symptoms of the problem: the health findings that result from it"]
     hint: Annotated[str, "advice on fixing the problem by hand"]
     remedies: Annotated[list[Remedy], "commands that help to fix the problem, the best first"]
+    extent: Annotated[int, "a number that rises when the fault spreads, such as the count of affected partitions"]
+    muted_until_ms: Annotated[int | None, "when the cause's mute ends, in ms since 1970; null: not muted"]
 
 
 def cause(
@@ -93,6 +95,7 @@ def cause(
     remedies: Iterable[Remedy] = (),
     since_ms: int | None = None,
     variant: str = "",
+    extent: int = 1,
 ) -> Cause:
     """`variant` distinguishes causes of the same kind and subject."""
     return {
@@ -106,6 +109,8 @@ def cause(
         "effects": list(effects),
         "hint": hint,
         "remedies": list(remedies),
+        "extent": extent,
+        "muted_until_ms": None,
     }
 
 

@@ -14,6 +14,7 @@ from logctl.admin.causes.emergency_limits import EmergencyLimitReader
 from logctl.admin.causes.evidence import Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.causes.model import Cause
+from logctl.admin.causes.mutes import read_mutes
 from logctl.admin.causes.producer_quota import QuotaReader
 from logctl.admin.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
 from logctl.admin.causes.volumes import filling_volumes
@@ -89,6 +90,10 @@ class CauseMonitor:
                 evidence = evidence._replace(emergency_limits=limits)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
+        try:
+            evidence = evidence._replace(mutes=read_mutes(view.cluster_id, now_ms))
+        except LogctlError as error:
+            session.front_end.warn(error.with_hint())
         self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
         return self._dated(causes_of(self.evidence), now_ms)
 

@@ -20,7 +20,8 @@ class Nested(NamedTuple):
     rows that a plain table shows, where the headline sums up the others. `details`: lines after the headline that
     scripts do not expect; unless `always_details`, they are shown only on a terminal and with headers.
     `last_columns`: further columns of the rows, which CSV has after the item's, so that earlier columns keep their
-    places. `plain_columns`: the columns of an item's plain table, or None for the usual columns.
+    places. `plain_columns`: the columns of an item's plain table, or None for the usual columns. `brief`: a text
+    that replaces the headline and the plain table on a terminal, or None for an item that is shown in full.
     """
 
     field: str
@@ -32,6 +33,7 @@ class Nested(NamedTuple):
     always_details: bool = False
     last_columns: Sequence[Column] = ()
     plain_columns: Callable[[Mapping[str, Any]], Sequence[Column] | None] | None = None
+    brief: Callable[[Mapping[str, Any]], str | None] | None = None
 
 
 class Listing(NamedTuple):

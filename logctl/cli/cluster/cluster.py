@@ -1,4 +1,4 @@
-"""logctl cluster: the catalogue's commands, and a flag of kafka-features."""
+"""logctl cluster: the catalogue's commands, mutes, and a flag of kafka-features."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ from typing import Annotated, Any
 
 import typer
 
+from logctl.cli.cluster.mutes import mute_command, mutes_command, unmute_command
 from logctl.cli.shell.registered import add_noun
 
 
 def register(app: typer.Typer) -> None:
     """Add `logctl cluster`."""
-    add_noun(app, "cluster", {"feature-upgrade": metadata_flag, "feature-downgrade": metadata_flag})
+    group = add_noun(app, "cluster", {"feature-upgrade": metadata_flag, "feature-downgrade": metadata_flag})
+    for verb, command in (("mute", mute_command), ("unmute", unmute_command), ("mutes", mutes_command)):
+        group.command(verb)(command)
 
 
 def metadata_flag(

@@ -163,6 +163,9 @@ def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None
     details = nested.details if nested.always_details or (layout.headers and sys.stdout.isatty()) else None
     for item in view.items:
         is_plain = layout.form is Format.TABLE and not layout.columns and not layout.sort
+        if nested.brief and is_plain and layout.headers and sys.stdout.isatty() and (brief := nested.brief(item)):
+            yield brief
+            continue
         rows = nested.beside_headline(item) if nested.beside_headline and is_plain else item[nested.field]
         headline = nested.headline(item) + (details(item) if details else "")
         own = nested.plain_columns(item) if nested.plain_columns and is_plain else None

@@ -10,7 +10,7 @@ from contextlib import suppress
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.causes.evidence import Backlog, Unexplained, severity_of
+from logctl.admin.causes.evidence import Backlog, Unexplained, extent_of, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.retention import read_retention
 from logctl.admin.contexts.session import Session
@@ -273,6 +273,7 @@ def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:
             effects=[finding.sentence for finding in found[1:]],
             remedies=_remedies(name, found),
             variant=event,
+            extent=extent_of(found),
         )
 
 

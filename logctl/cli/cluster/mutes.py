@@ -1,0 +1,120 @@
+"""logctl cluster mute, unmute and mutes. They change a file on this machine, and never the cluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Final, TypedDict
+
+import typer
+
+from logctl.admin.causes.model import LEVELS, Level
+from logctl.admin.listings.columns import moment, plain
+from logctl.admin.listings.listing import Listing, OfCluster, View
+from logctl.admin.listings.text import neutral
+from logctl.cli.shell import output
+from logctl.cli.shell.command import cluster_command, reading
+from logctl.client.deadline import now_ms
+from logctl.common.errors import OperationFailed, UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+_CAUSE_HELP: Final = "A cause's name, such as 'group-stopped group nightly', or its subject, such as 'group nightly'."
+
+
+class ListedMute(TypedDict):
+    name: Annotated[str, "name of the muted cause"]
+    until_ms: Annotated[int, "when the mute ends, in ms since 1970"]
+    severity: Annotated[Level, "the highest severity of the cause that the mute covers"]
+    extent: Annotated[int, "the largest extent of the cause that the mute covers"]
+    reason: str
+
+
+MUTES: Final = Listing(
+    "mutes",
+    ListedMute,
+    (
+        plain("CAUSE", "name"),
+        plain("UP-TO", "severity"),
+        moment("UNTIL", "until_ms"),
+        plain("REASON", "reason", prose=True),
+    ),
+    also=OfCluster,
+)
+
+
+@cluster_command
+def mute_command(
+    session: Session,
+    cause: Annotated[str, typer.Argument(metavar="CAUSE", help=_CAUSE_HELP)],
+    duration: Annotated[str, typer.Option("--for", metavar="DURATION", help="How long the mute lasts.")] = "1d",
+    reason: Annotated[str, typer.Option("--reason", metavar="TEXT", help="A remark for the list of mutes.")] = "",
+    up_to: Annotated[
+        str | None,
+        typer.Option(
+            "--up-to",
+            metavar="info|warning|critical",
+            help="The highest severity to mute. Default: the cause's severity, or warning if it is not reported now.",
+        ),
+    ] = None,
+) -> None:
+    """Mute a cause of `cluster health` and the dashboard for a time, on this machine.
+
+    A muted cause is still counted, and is shown again if it becomes worse. Verdict and exit code do not change.
+
+    \b
+    Example:
+      logctl cluster mute 'group nightly' --for 30d --reason 'runs once a day'
+    """
+    from logctl.admin.catalogue.read_registry import find_read
+    from logctl.admin.causes.mutes import change_mutes, mute_duration_ms, mutes_for
+
+    if up_to is not None and up_to not in LEVELS:
+        raise UsageError(f"--up-to {up_to}: expected info, warning or critical")
+    duration_ms = mute_duration_ms(duration)
+    [health] = find_read("cluster health").poller({})(session).items
+    mutes = mutes_for(cause, health["causes"], now_ms() + duration_ms)
+    mutes = [mute._replace(reason=reason, severity=up_to or mute.severity) for mute in mutes]
+    change_mutes(health["name"], now_ms(), add=mutes)
+    reported = {entry["name"] for entry in health["causes"]}
+    for mute in mutes:
+        remark = "" if mute.name in reported else "; this cause is not reported now"
+        output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")
+
+
+@cluster_command
+def unmute_command(
+    session: Session,
+    cause: Annotated[str | None, typer.Argument(metavar="[CAUSE]", help=_CAUSE_HELP)] = None,
+    everything: Annotated[bool, typer.Option("--all", help="End all mutes of the cluster.")] = False,
+) -> None:
+    """End the mute of a cause.
+
+    \b
+    Example:
+      logctl cluster unmute 'group nightly'
+    """
+    from logctl.admin.causes.mutes import change_mutes, read_mutes
+
+    if everything == bool(cause):
+        raise UsageError("give either a cause or --all", "`logctl cluster mutes` lists the muted causes")
+    cluster_id = session.cluster.refresh(session.deadline).cluster_id
+    names = [name for name in read_mutes(cluster_id, now_ms()) if everything or f" {cause} " in f" {name} "]
+    if cause and not names:
+        raise OperationFailed(f"{cause!r} is not muted", "`logctl cluster mutes` lists the muted causes")
+    change_mutes(cluster_id, now_ms(), remove=names)
+    output.write("".join(f"unmuted '{neutral(name)}'\n" for name in names) or "no cause is muted\n")
+
+
+@reading(MUTES)
+def mutes_command(session: Session) -> View:
+    """List the causes that are muted for the cluster on this machine.
+
+    \b
+    Example:
+      logctl cluster mutes
+    """
+    from logctl.admin.causes.mutes import read_mutes
+
+    cluster_id = session.cluster.refresh(session.deadline).cluster_id
+    mutes = sorted(read_mutes(cluster_id, now_ms()).values())
+    return MUTES.view([mute._asdict() for mute in mutes], cluster_id=cluster_id)
