@@ -28,9 +28,10 @@ from logctl.admin.nodes.cluster_listing import (
 )
 from logctl.admin.nodes.listing import ids_text
 from logctl.client.names import is_internal
-from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 
 if TYPE_CHECKING:
+    from logctl.admin.causes.evidence import Evidence
     from logctl.admin.causes.services import HealthWithServices
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
@@ -69,7 +70,7 @@ class ClusterFacts(TypedDict):
     missing_brokers: Annotated[list[int], "brokers that hold replicas or are registered, but are offline"]
     offline_partitions: Annotated[int, "number of partitions without a leader"]
     under_replicated: Annotated[int, "number of partitions with a replica that is not in sync"]
-    under_min_isr: Annotated[int, "number of partitions that refuse writes with acks=all"]
+    under_min_isr: Annotated[int | None, "number of partitions that refuse writes with acks=all; null if unknown"]
     moving: Annotated[int | None, "number of partitions that are being reassigned; null if not reported"]
 
 
@@ -84,7 +85,7 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
         "missing_brokers": sorted((holding | view.fenced) - view.brokers.keys() - {-1}),
         "offline_partitions": counts.offline,
         "under_replicated": counts.under_replicated,
-        "under_min_isr": counts.under_min_isr,
+        "under_min_isr": None if "min_isr" in view.unseen else counts.under_min_isr,
         "moving": None if "moves" in view.unseen else len(view.moves),
     }
 
@@ -176,7 +177,8 @@ def health(
     SQL definitions, `mirror` if it is the target of a mirror, and `tier` if it has tiered storage.
 
     Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check
-    that you named. With --wait, exits with 6 if the cluster does not become healthy in time.
+    that you named or the consumer groups could not be read. With --wait, exits with 6 if the cluster does not become
+    healthy in time.
     """
     from logctl.admin.causes.monitor import CauseMonitor
     from logctl.admin.causes.remedy_flags import with_target_flags
@@ -192,14 +194,31 @@ def health(
 
     def look(now: Session) -> View:
         report = _until_healthy(monitor, now) if wait else monitor.look(now)
-        outcome: ReadOutcome = "ok" if report.verdict == "healthy" else "pending" if wait else "failed"
+        is_ok = _is_settled(report) if wait else report.verdict == "healthy"
+        outcome: ReadOutcome = "ok" if is_ok else "pending" if wait else "failed"
         item = health_item(report, monitor.checks, with_target_flags(cause_monitor.causes(now, report), now.target))
         denied = {found.check: found.obstacle for found in report.findings if found.missing_right and found.obstacle}
-        view = HEALTH.view([item], denied if checks and outcome == "ok" else {}, cluster_id=report.view.cluster_id)
+        unread = _unread(report, cause_monitor.evidence)
+        errors = (denied if checks else {} if wait else unread) if outcome == "ok" else {}
+        view = HEALTH.view([item], errors, cluster_id=report.view.cluster_id)._replace(reported_errors=unread)
         shown = view if checks else folded(view, report.findings)
         return shown._replace(outcome=outcome, observed=cause_monitor.evidence)
 
     return look
+
+
+def _unread(report: HealthReport, evidence: Evidence | None) -> dict[str, LogctlError]:
+    """Return the checks and the data that could not be read for another reason than a missing right."""
+    checks = {finding.check: finding.obstacle for finding in report.findings if finding.serious and finding.obstacle}
+    others = evidence.unread.items() if evidence else ()
+    return checks | {name: error for name, error in others if not isinstance(error, AccessDenied)}
+
+
+def _is_settled(report: HealthReport) -> bool:
+    """Return whether the cluster is healthy and none of its services is still starting."""
+    from logctl.admin.causes.services import ServiceCode
+
+    return report.verdict == "healthy" and all(finding.code is not ServiceCode.STARTING for finding in report.findings)
 
 
 def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthReport:
@@ -219,7 +238,7 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
             except (Unreachable, DeadlineExceeded):
                 if report is None and session.deadline.expired:
                     raise
-            if report is not None and (report.verdict == "healthy" or session.deadline.expired):
+            if report is not None and (_is_settled(report) or session.deadline.expired):
                 return report
             awaited = f"health problems to clear ({len(report.findings)} found)" if report else "the cluster to respond"
             show(f"waiting for {awaited}, {session.deadline.left_s:.0f} s left")

@@ -21,7 +21,12 @@ _UNEVEN: Final = 0.4
 def balance_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) -> Iterator[Cause]:
     """None while a broker is down, or replicas move or catch up: the load is about to change then."""
     view = evidence.view
-    is_changing = down or view.moves or any(finding.check == "under-replicated" for finding in evidence.findings)
+    is_changing = (
+        down
+        or view.moves
+        or view.is_between_waves
+        or any(finding.check == "under-replicated" for finding in evidence.findings)
+    )
     if evidence.complete and not is_changing and len(view.brokers) > 1:
         yield from _by_bytes(view)
         yield from _by_leaders(view, unexplained)

@@ -88,13 +88,15 @@ def _is_about_replicas(finding: HealthFinding) -> bool:
 
 
 def _follows_from_outage(finding: HealthFinding, view: ClusterView, down: set[int]) -> bool:
-    """A check that got no answer, or a reassignment to a broker that is down."""
+    """A check that got no answer, or a reassignment whose target or whose only sources are down."""
     if finding.obstacle is not None:
         return finding.serious and finding.subject == "cluster" and not isinstance(finding.obstacle, AccessDenied)
     if finding.check != "stuck-moves" or not finding.serious:
         return False
     topic, _, number = finding.name.rpartition("-")
-    return not down.isdisjoint(view.moves[topic, int(number)].adding)
+    move = view.moves[topic, int(number)]
+    sources = set(move.replicas) - set(move.adding)
+    return not down.isdisjoint(move.adding) or bool(sources and sources <= down)
 
 
 def _is_quorum_loss(finding: HealthFinding) -> bool:
@@ -109,6 +111,8 @@ def _broker_down(
     detail = f"{counted(damage.under_replicated[broker], 'partition')} under-replicated, "
     state = "offline" if down.isdisjoint(view.brokers) else "unreachable"  # a silent broker may still serve others
     detail += f"{offline:,} {state}" if offline else "none offline"
+    if offline and not damage.under_replicated[broker]:
+        detail = f"{counted(offline, 'partition')} {state}"
     refusing = sum(finding.partitions for finding in found if finding.check == "under-min-isr")
     if refusing and not offline:
         detail = (

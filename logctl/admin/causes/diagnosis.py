@@ -37,6 +37,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *emergency_limit_causes(evidence),
         *balance_causes(evidence, down, unexplained),
         *findings.other_causes(evidence, unexplained),
+        *findings.unread_causes(evidence, down),
     ]
     if any(cause["kind"] == "disk-filling" for cause in causes):
         causes = without_quota_removal(causes)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -18,18 +19,23 @@ _QUOTA_WORKS_MS: Final = 90_000
 """After this time the measured rate is that under the quota."""
 _TITLE_CELLS: Final = 38
 _NOTABLE_SHARE: Final = 0.01
+_EXTENT_STEPS: Final = 20
+"""A muted volume is shown again when its usage passes the next multiple of 5%."""
 
 
 def disk_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
     full = {(fault.broker, fault.path) for fault in evidence.view.storage_faults.log_dirs if fault.is_full}
     full_by_topic: dict[str | None, list[FillingVolume]] = {}
+    filling_by_topic: dict[str | None, list[FillingVolume]] = {}
     for volume in filling_volumes(evidence):
         if any((directory.broker, directory.path) in full for directory in volume.directories):
             logs_bytes = sum(directory.size_bytes for directory in volume.directories)
             topic = volume.topic if 2 * logs_bytes >= volume.total_bytes - volume.free_bytes else None
             full_by_topic.setdefault(topic, []).append(volume._replace(topic=topic))
         else:
-            yield _disk_filling(evidence, volume, unexplained)
+            filling_by_topic.setdefault(volume.topic, []).append(volume)
+    for volumes in filling_by_topic.values():
+        yield _disk_filling(evidence, volumes, unexplained)
     for volumes in full_by_topic.values():
         yield _disk_full(evidence, volumes, unexplained)
 
@@ -71,6 +77,7 @@ def _disk_full(evidence: Evidence, volumes: list[FillingVolume], unexplained: Un
         effects=effects_of(findings),
         remedies=disk_remedies(evidence, volume),
         variant=volume.directories[0].path,
+        extent=(_EXTENT_STEPS + 1) * len(volumes),
     )
 
 
@@ -81,8 +88,12 @@ def _are_only_full_brokers_behind(evidence: Evidence) -> bool:
     return bool(behind) and behind <= full
 
 
-def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexplained) -> Cause:
-    found = _take_findings(volume, unexplained)
+def _disk_filling(evidence: Evidence, volumes: list[FillingVolume], unexplained: Unexplained) -> Cause:
+    """Return one cause for the volumes that the same topic fills. Figures and remedies are those of the worst volume;
+    the name is that of the first, so that it stays the same from round to round."""
+    found = [finding for volume in volumes for finding in _take_findings(volume, unexplained)]
+    volume = min(volumes, key=lambda volume: (math.inf if volume.left_s is None else volume.left_s, -volume.share))
+    disk = "the broker's disk" if len(volumes) == 1 else f"the disk of {brokers_text(volume.brokers)}"
     is_late = is_retention_late(evidence, volume) and not volume.paused_s
     obstacle = "" if _is_freeing(volume) else retention_obstacle(evidence, volume)
     late = "; at the current write rate, the disk fills before retention frees space" if is_late else ""
@@ -93,22 +104,23 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
     return cause(
         "disk-filling",
         "critical" if volume.left_s is not None and volume.left_s <= _IMMINENT_S else severity_of(found, "warning"),
-        f"broker {volume.brokers[0]}",
-        _title(volume),
-        f"{obstacle or _culprit_text(volume)}{late}; {size_text(volume.free_bytes)} free on the broker's disk",
+        f"broker {volumes[0].brokers[0]}",
+        _title(volume, {broker for volume in volumes for broker in volume.brokers}),
+        f"{obstacle or _culprit_text(volume)}{late}; {size_text(volume.free_bytes)} free on {disk}",
         hint=_hint(evidence, volume),
         effects=effects_of(found),
         remedies=disk_remedies(evidence, volume),
-        variant=volume.directories[0].path,
+        variant=volumes[0].directories[0].path,
+        extent=sum(math.ceil(volume.share * _EXTENT_STEPS) for volume in volumes),
     )
 
 
-def _title(volume: FillingVolume) -> str:
+def _title(volume: FillingVolume, brokers: set[int]) -> str:
     state = f"Disk {volume.share:.0%} full" if volume.left_s is None else f"Disk full in {_left_text(volume.left_s)}"
     state = f"Disk {volume.share:.0%} full, growth paused" if volume.paused_s else state
-    title = f"{state} ({brokers_text(volume.brokers)})"
-    is_shown_whole = len(title) <= _TITLE_CELLS or len(volume.brokers) == 1
-    return title if is_shown_whole else f"{state} ({len(volume.brokers)} brokers)"
+    title = f"{state} ({brokers_text(brokers)})"
+    is_shown_whole = len(title) <= _TITLE_CELLS or len(brokers) == 1
+    return title if is_shown_whole else f"{state} ({len(brokers)} brokers)"
 
 
 def _left_text(left_s: float) -> str:

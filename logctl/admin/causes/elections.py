@@ -15,7 +15,8 @@ _EXPLAINED: Final = ("offline-partitions", "under-min-isr", "under-replicated", 
 
 
 def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
-    """Yield one cause for all leaderless partitions whose running replicas have described their logs."""
+    """Yield one cause for all leaderless partitions whose running replicas have described their logs. The election
+    is no remedy while the process of an awaited broker is known to run."""
     waiting = evidence.view.storage_faults.leaderless
     if not waiting or not any(finding.check == "offline-partitions" for finding in evidence.findings):
         return
@@ -35,6 +36,7 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
     else:
         places = [partition.place for partition in waiting]
         elect = change_remedy(label, "partition elect", unclean=True, partitions=places)
+    is_returning = any(node.is_running for broker, node in evidence.local.items() if broker in absent)
     yield cause(
         "other",
         "critical",
@@ -43,7 +45,7 @@ def election_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
         why_leaderless(waiting),
         hint=f"{first} elect the longest running replicas: records beyond their ends are then lost, if there were any",
         effects=effects,
-        remedies=[elect],
+        remedies=[] if is_returning else [elect],
         variant="election",
         extent=len(waiting),
     )

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from logctl.admin.groups.dead_letters import DeadLetterTopic
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
     from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.common.errors import LogctlError
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
 
@@ -113,6 +114,8 @@ class Evidence(NamedTuple):
     producer_quota: ProducerQuota | None = None
     emptied: Mapping[int, LocalNode] = MappingProxyType({})
     mutes: Mapping[str, Mute] = MappingProxyType({})
+    unread: Mapping[str, LogctlError] = MappingProxyType({})
+    """Why data is missing, by a plural noun such as 'consumer groups'."""
     has_groups: bool = True
     emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
     unassigned_groups: Sequence[GroupLag] = ()

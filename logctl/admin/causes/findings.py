@@ -25,6 +25,7 @@ from logctl.admin.listings.units import duration_text, rate_text
 from logctl.admin.nodes.findings import HealthFinding
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.wording import counted, listed
+from logctl.common.errors import AccessDenied
 
 _TITLES: Final = {
     "damaged-logs": "A log has damaged records",
@@ -125,6 +126,22 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
             hint="ask an administrator for the missing ACLs (`logctl acl grant`); "
             "until then the health checks that need them are skipped",
             effects=[f"health check '{check}' needs {denied[0].missing_right}" for check, denied in checks.items()],
+        )
+
+
+def unread_causes(evidence: Evidence, down: set[int]) -> Iterator[Cause]:
+    """Yield a cause for each kind of data that could not be read: a note if a missing right or a broker that is down
+    explains the failure, and otherwise a warning."""
+    for name, error in evidence.unread.items():
+        is_denied = isinstance(error, AccessDenied)
+        yield cause(
+            "not-permitted" if is_denied else "other",
+            "info" if is_denied or down else "warning",
+            "cluster",
+            f"Not all {name} were checked",
+            error.message,
+            hint=error.hint or "try again with a longer --timeout",
+            variant=f"unread {name}",
         )
 
 
@@ -230,7 +247,8 @@ def _of_check(evidence: Evidence, found: Sequence[HealthFinding], effects: Seque
 def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
     if finding.check == "stuck-moves":
         status = read_remedy("show the reassignments", ["reassign", "status"])
-        faster = [_raise_throttle(view.throttles.slowest)] if view.throttles.slowest else []
+        written = sum(move.rest.bytes_per_s for move in view.move_progress.moves) if view.move_progress else 0
+        faster = [_raise_throttle(max(view.throttles.slowest, written // 2))] if view.throttles.slowest else []
         cancel = change_remedy("cancel the reassignments", "reassign cancel")
         return [status, *faster, cancel]
     if finding.check == "rack-spread":

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import Counter, deque
-from collections.abc import Mapping, Sequence
-from itertools import groupby
+from collections.abc import Collection, Mapping, Sequence
+from itertools import groupby, pairwise
 from statistics import median_low
 from typing import Final, NamedTuple
 
@@ -26,6 +27,11 @@ _BURST_INTERVALS: Final = 3
 _SHRINKS: Final = 64
 _TOPICS: Final = 1000
 """An interval keeps the topics that grew most."""
+_SUSTAINED_S: Final = (100.0, 600.0)
+"""Growth is sustained if it shows in each quarter of such a window. The long window covers periodic writers."""
+
+ReplicaId = tuple[int, str, int]
+"""Broker, topic and partition."""
 
 
 class Shrink(NamedTuple):
@@ -40,7 +46,9 @@ class Growth(NamedTuple):
     """Bytes per second of a log directory's volume, and of each topic that grows in the directory. `steady_s`: for how
     long the volume has grown in every interval or in bursts; 0 after a single burst, and once the growth has stopped.
     `watched_s`: the time since the first sample. `paused_s`: the time since the steady growth that the rates describe
-    has paused; 0 between regular bursts."""
+    has paused; 0 between regular bursts. `sustained_rate`: the rate that the logs have kept up, apart from a short
+    pause. `recent_bytes`: the growth of the logs in the last 100 s. No figure includes replicas that are being copied.
+    """
 
     volume_rate: float
     topic_rates: Mapping[str, float]
@@ -48,6 +56,8 @@ class Growth(NamedTuple):
     watched_s: float
     shrinks: Sequence[Shrink]
     paused_s: float = 0.0
+    sustained_rate: float = 0.0
+    recent_bytes: float = 0.0
 
 
 def topic_sizes(directory: BrokerLogDir) -> Counter[str]:
@@ -73,13 +83,54 @@ def _mean_rate(intervals: Sequence[_Interval]) -> float:
     return sum(interval.volume_bytes for interval in intervals) / sum(interval.span_s for interval in intervals)
 
 
+class _Written:
+    """The running total of the bytes written to a directory's logs."""
+
+    def __init__(self, at_s: float) -> None:
+        self._totals = deque([(at_s, 0)])
+        self._rates: deque[tuple[float, float]] = deque()
+
+    def add(self, at_s: float, size_bytes: int) -> tuple[float, float]:
+        """Add an interval, and return the sustained rate and the recent bytes."""
+        self._totals.append((at_s, self._totals[-1][1] + size_bytes))
+        while self._totals[1][0] <= at_s - _SUSTAINED_S[-1]:
+            self._totals.popleft()
+        self._rates.append((at_s, max(self._lowest_rate(at_s, window_s) for window_s in _SUSTAINED_S)))
+        while self._rates[0][0] < at_s - _PAUSE_S:
+            self._rates.popleft()
+        return max(rate for _, rate in self._rates), self._total(at_s) - self._total(at_s - _SUSTAINED_S[0])
+
+    def _lowest_rate(self, end_s: float, window_s: float) -> float:
+        totals = (self._total(end_s - quarter * window_s / 4) for quarter in range(5))
+        return min(later - earlier for later, earlier in pairwise(totals)) * 4 / window_s
+
+    def _total(self, at_s: float) -> float:
+        """Interpolate between the samples."""
+        index = bisect_left(self._totals, (at_s, 0))
+        if not index:
+            return self._totals[0][1]
+        (begin_s, begin), (end_s, end) = self._totals[index - 1], self._totals[index]
+        return begin + (end - begin) * (at_s - begin_s) / (end_s - begin_s)
+
+
+def _copied(before: BrokerLogDir, after: BrokerLogDir, copying: Collection[ReplicaId]) -> Counter[str]:
+    """Return, by topic, the growth of the replicas that are new in the directory or are being copied."""
+    sizes = {(replica.topic, replica.partition): replica.size_bytes for replica in before.replicas}
+    copied: Counter[str] = Counter()
+    for topic, partition, size_bytes, _, is_future in after.replicas:
+        if is_future or (topic, partition) not in sizes or (after.broker, topic, partition) in copying:
+            copied[topic] += max(0, size_bytes - sizes.get((topic, partition), 0))
+    return copied
+
+
 class _History:
     """The samples of one directory."""
 
-    def __init__(self, at_s: float, free_bytes: int, sizes: Counter[str]) -> None:
+    def __init__(self, at_s: float, directory: BrokerLogDir, copying: frozenset[ReplicaId]) -> None:
         self.growth: Growth | None = None
         self._first_s = at_s
-        self._last = at_s, free_bytes, sizes
+        self._last = at_s, directory, topic_sizes(directory), copying
+        self._written = _Written(at_s)
         self._intervals: deque[_Interval] = deque(maxlen=_INTERVALS)
         self._shrinks: deque[Shrink] = deque(maxlen=_SHRINKS)
         self._steady_s = 0.0
@@ -88,14 +139,16 @@ class _History:
         self._pause_s = 0.0
         self._since_pause = _BURST_INTERVALS
 
-    def add(self, at_s: float, free_bytes: int, sizes: Counter[str]) -> None:
-        last_s, last_free_bytes, last_sizes = self._last
+    def add(self, at_s: float, directory: BrokerLogDir, copying: frozenset[ReplicaId]) -> None:
+        last_s, last, last_sizes, last_copying = self._last
         if at_s - last_s < _MIN_INTERVAL_S:
             return
-        self._last, watched_s = (at_s, free_bytes, sizes), at_s - self._first_s
+        sizes, copied = topic_sizes(directory), _copied(last, directory, copying | last_copying)
+        self._last, watched_s = (at_s, directory, sizes, copying), at_s - self._first_s
         self._shrinks += (Shrink(watched_s, *pair) for pair in reversed((last_sizes - sizes).most_common(_SHRINKS)))
-        grown = Counter(dict((sizes - last_sizes).most_common(_TOPICS)))
-        newest = _Interval(at_s - last_s, last_free_bytes - free_bytes, grown)
+        grown = Counter(dict((sizes - last_sizes - copied).most_common(_TOPICS)))
+        used_bytes = (last.usable_bytes or 0) - (directory.usable_bytes or 0) - copied.total()
+        newest, written = _Interval(at_s - last_s, used_bytes, grown), self._written.add(at_s, grown.total())
         is_steady = bool(self._intervals) and 0 < newest.rate <= _BURST * self._intervals[-1].rate
         self._steady_s = (self._steady_s or self._intervals[-1].span_s) + newest.span_s if is_steady else 0.0
         self._intervals.append(newest)
@@ -107,7 +160,7 @@ class _History:
         grown = sum((interval.topic_bytes for interval in recent), Counter[str]())
         rates = {name: size_bytes / span_s for name, size_bytes in grown.items()}
         steady_s = span_s if bursts else self._steady_s
-        self.growth = Growth(_mean_rate(recent), rates, steady_s, watched_s, tuple(self._shrinks), paused_s)
+        self.growth = Growth(_mean_rate(recent), rates, steady_s, watched_s, tuple(self._shrinks), paused_s, *written)
 
     def _across_pause(self, newest: _Interval) -> list[_Interval]:
         """The pause or burst with the minute before it, if the logs grew steadily until then; else no intervals."""
@@ -156,11 +209,14 @@ class GrowthMeter:
         self.growth: dict[tuple[int, str], Growth] = {}
         self._histories: dict[tuple[int, str], _History] = {}
 
-    def add(self, at_s: float, log_dirs: Mapping[int, tuple[BrokerLogDir, ...]]) -> None:
+    def add(
+        self, at_s: float, log_dirs: Mapping[int, tuple[BrokerLogDir, ...]], copying: frozenset[ReplicaId] = frozenset()
+    ) -> None:
+        """Add a sample. `copying`: the replicas that are out of sync, whose growth ends once they have caught up."""
         histories, self._histories = self._histories, {}
         for directory in (directory for directories in log_dirs.values() for directory in directories):
             if directory.usable_bytes is not None:
-                key, sample = (directory.broker, directory.path), (at_s, directory.usable_bytes, topic_sizes(directory))
+                key, sample = (directory.broker, directory.path), (at_s, directory, copying)
                 self._histories[key] = histories.get(key) or _History(*sample)
                 self._histories[key].add(*sample)
         self.growth = {key: history.growth for key, history in self._histories.items() if history.growth}

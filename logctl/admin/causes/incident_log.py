@@ -134,6 +134,7 @@ def incident_row(incident: Incident) -> dict[str, Any]:
     return {
         **cause,
         "name": incident.name,
+        "cause_name": cause["name"],
         "title": _title(incident),
         "state": incident.state,
         "is_note": incident.is_note,

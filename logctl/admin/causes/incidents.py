@@ -202,5 +202,6 @@ def _is_kept(incident: Incident, now_ms: int) -> bool:
 
 def _rank(incident: Incident) -> tuple[int, int]:
     if incident.state == ACTIVE:
-        return (2 if incident.cause["severity"] == "info" else 0), 0
+        is_urgent = incident.cause["severity"] == "critical" or incident.cause["kind"] == "broker-down"
+        return (2 if incident.cause["severity"] == "info" else 0), int(not is_urgent)
     return (3 if incident.is_note else 1 if incident.state == RECOVERING else 4), -(incident.ended_ms or 0)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.admin.causes.backlogs import BacklogReader, GroupReadings
@@ -12,7 +12,7 @@ from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.emergency_limits import EmergencyLimitReader
 from logctl.admin.causes.evidence import Evidence, RetentionRules
-from logctl.admin.causes.growth import GrowthMeter
+from logctl.admin.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.causes.model import Cause
 from logctl.admin.causes.mutes import read_mutes
 from logctl.admin.causes.producer_quota import QuotaReader
@@ -21,19 +21,21 @@ from logctl.admin.causes.volumes import filling_volumes
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.nodes.findings import HealthThresholds
-from logctl.admin.nodes.health import ClusterView, log_dir_paths
+from logctl.admin.nodes.health import ClusterView, log_dir_paths, missing
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.local_node import emptied_beside
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.plugins import hooks
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
 
 _PATIENCE_S: Final = 10.0
+_GROUPS: Final = "consumer groups"
 _LAG_REUSE: Final = 100
 """The lag is reused for this multiple of the CPU time that it took to read."""
 
@@ -64,22 +66,23 @@ class CauseMonitor:
         self._log_dir_paths: set[str] = set()
         self._since_ms: dict[str, int | None] | None = None
         self._has_groups = False
+        self._unread: dict[str, LogctlError] = {}
         self.evidence: Evidence | None = None
         """Of the last round."""
 
     def causes(self, session: Session, report: HealthReport) -> list[Cause]:
-        """Data that cannot be read leaves out the causes that need it, and raises nothing."""
+        """Return the causes. Data that cannot be read is named in `evidence.unread` and in a cause of its own."""
         view, cluster = report.view, session.cluster
         if view.log_dirs is not self._log_dirs:
             self._log_dirs = view.log_dirs
-            self._meter.add(view.taken_s, view.log_dirs)
+            self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
         if self._complete and not self._reuse.is_fresh("lag", view.taken_s):
             self._read_groups(cluster, view, _share_of(session.deadline))
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
-        with suppress(LogctlError):
+        with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
         if self._complete and not down_brokers(view) & view.brokers.keys():
             with suppress(LogctlError):
@@ -94,15 +97,26 @@ class CauseMonitor:
             evidence = evidence._replace(mutes=read_mutes(view.cluster_id, now_ms))
         except LogctlError as error:
             session.front_end.warn(error.with_hint())
-        self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
+        self.evidence = _with_partition_sizes(evidence._replace(unread=dict(self._unread)), self._tiered_sizes)
         return self._dated(causes_of(self.evidence), now_ms)
+
+    @contextmanager
+    def _reading(self, name: str) -> Iterator[None]:
+        """Keep the block's error under this name until the next attempt. A missing API is no error."""
+        self._unread.pop(name, None)
+        try:
+            yield
+        except LogctlError as error:
+            if not isinstance(error, NotOffered):
+                self._unread[name] = error
 
     def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
         self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
-        if down_brokers(view) & view.brokers.keys():
+        if silent := down_brokers(view) & view.brokers.keys():
+            self._unread[_GROUPS] = view.silent[min(silent)]
             return
-        with suppress(LogctlError), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
+        with self._reading(_GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
             groups = self._reader.read(cluster, deadline)
             backlogs = groups.backlogs
             for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
@@ -138,6 +152,16 @@ class CauseMonitor:
             found["since_ms"] = before.get(found["name"]) or found["since_ms"] or appeared_ms
         self._since_ms = {found["name"]: found["since_ms"] for found in causes}
         return causes
+
+
+def _out_of_sync(view: ClusterView) -> frozenset[ReplicaId]:
+    return frozenset(
+        (broker, name, partition.number)
+        for name, topic in view.topics.items()
+        for partition in topic.partitions
+        if len(partition.isr) < len(partition.replicas)
+        for broker in missing(partition)
+    )
 
 
 def _share_of(deadline: Deadline) -> Deadline:

@@ -20,6 +20,8 @@ _LIMIT: Final = "producer_byte_rate"
 _NAME: Final = "throttle-left cluster quota"
 _RECENT_MS: Final = 7 * 86_400_000
 """A quota that has stayed for longer is taken to be intended."""
+_LOW_RATE: Final = 1 << 20
+"""A lower quota is noted even while little is written, because ordinary producers would reach it."""
 
 
 class QuotaReader:
@@ -58,13 +60,20 @@ def _journalled_ms(cluster_id: str | None, rate: float) -> int | None:
 
 
 def quota_causes(evidence: Evidence) -> Iterator[Cause]:
+    """Yield a note if the quota may be reached. Brokers report no rates by client, so their total rates decide."""
     quota = evidence.producer_quota
-    if quota is not None and quota.set_ms is not None:
+    if quota is None or quota.set_ms is None:
+        return
+    rates: dict[int, float] = {}
+    for (broker, _), growth in evidence.growth.items():
+        rates[broker] = rates.get(broker, 0.0) + sum(growth.topic_rates.values())
+    may_be_reached = max(rates.values(), default=0.0) >= quota.rate / 2
+    if may_be_reached or quota.rate < _LOW_RATE:
         yield cause(
             "throttle-left",
             "info",
             "cluster",
-            "All producers are throttled",
+            "A default quota may slow producers" if may_be_reached else "A low default producer quota is set",
             f"a default produce quota of {rate_text(quota.rate)} per client, per broker is still in force "
             "(set from this machine)",
             hint="if the produce quota was set to keep a disk from filling, remove it once the producers write less or "

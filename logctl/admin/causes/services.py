@@ -23,7 +23,7 @@ from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.plugins import ServiceCheck, ServiceKind, load, plugins
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
 
@@ -37,6 +37,8 @@ SERVICE_CHECKS: Final = {check.name: check for check in (*(plugin.check for plug
 _PATIENCE_S: Final = 5.0
 _LEAST_S: Final = 2.0
 """A service gets this long even if the brokers have used up the time."""
+START_MS: Final = 120_000
+"""A service that takes longer to start is reported."""
 
 
 class ServiceCode(Enum):
@@ -46,6 +48,7 @@ class ServiceCode(Enum):
     LOCAL_PROBLEM = auto()
     WRITES_FAIL = auto()
     WRONG_DATA = auto()
+    STARTING = auto()
 
 
 class HealthWithServices:
@@ -74,7 +77,7 @@ class HealthWithServices:
             share = deadline.at_most(_PATIENCE_S) if deadline.left_s >= _LEAST_S else Deadline(_LEAST_S)
             found = _findings(SERVICE_CHECKS[name], session.until(share), report.view, is_named=bool(self._named))
             if found is not None:
-                findings += found
+                findings += _allowing_for_start(found, cluster, SERVICE_CHECKS[name])
                 ran.append(name)
             elif self._named and name in KINDS:
                 service_of(session.until(share), KINDS[name])
@@ -100,6 +103,28 @@ def _findings(
     except LocalServiceDown as error:
         return local or [HealthFinding(check.name, FindingSeverity.WARNING, check.title, error.message, error.hint)]
     return (local or None) if findings is None else local + findings
+
+
+def _allowing_for_start(findings: list[HealthFinding], cluster: Cluster, check: ServiceCheck) -> list[HealthFinding]:
+    """Turn the finding that a service does not answer into a note while a local instance is starting."""
+    from logctl.local.services import all_services
+
+    is_starting = bool(findings) and any(
+        (service.kind, service.state, service.cluster_id) == (check.name, "starting", cluster.cluster_id)
+        and not service.problem
+        and now_ms() - service.started_ms < START_MS
+        for service in all_services()
+    )
+    return [
+        starting_finding(check.name, check.title)
+        if is_starting and (finding.subject, finding.code, finding.obstacle) == (check.title, None, None)
+        else finding
+        for finding in findings
+    ]
+
+
+def starting_finding(check: str, subject: str) -> HealthFinding:
+    return HealthFinding(check, FindingSeverity.INFO, subject, "the service is starting", code=ServiceCode.STARTING)
 
 
 def _http_findings(

@@ -12,7 +12,9 @@ from logctl.client.admin.log_dirs import BrokerLogDir
 
 _SOON_S: Final = 3600.0
 _FOREIGN_SPAN_S: Final = 60.0
-"""Other programs write in bursts, so a forecast from their files needs samples over this time."""
+"""Other programs write in bursts, so their files get no forecast, and are blamed only after growing for this time."""
+_URGENT_SHARE: Final = 0.25
+"""A forecast does not wait for sustained growth if the logs have just grown by this share of the free space."""
 _RETENTION_DELAY_S: Final = 360.0
 """The defaults of log.retention.check.interval.ms and file.delete.delay.ms together."""
 _LOG_SHARE: Final = 0.25
@@ -125,14 +127,22 @@ def _volume(evidence: Evidence, directories: list[BrokerLogDir]) -> FillingVolum
     watched_s = min((growth.watched_s for growth in growths), default=0.0)
     volume = FillingVolume(tuple(directories), share, free_bytes, rate, None, 0.0, freeing, watched_s)
     is_soon = rate is not None and free_bytes / rate <= 24 * _SOON_S
-    if rate is not None and is_soon and sum(rates.values()) >= _LOG_SHARE * rate:
+    is_by_logs = rate is not None and sum(rates.values()) >= _LOG_SHARE * rate
+    if is_soon and is_by_logs and _is_confirmed(volume, growths):
         topic = max(rates, key=rates.__getitem__)
         return volume._replace(topic=topic, topic_rate=rates[topic], paused_s=growths[0].paused_s)
     sizes = sum(map(topic_sizes, directories), Counter[str]())
-    if rate is not None and is_soon and growths[0].steady_s >= _FOREIGN_SPAN_S:
-        return volume
+    if is_soon and not is_by_logs and growths[0].steady_s >= _FOREIGN_SPAN_S:
+        return volume._replace(rate=None)
     is_logs = sizes.total() >= _LOG_SHARE * (_total_bytes(directories[0]) - free_bytes) > 0
     return volume._replace(rate=None if is_soon else rate, topic=sizes.most_common(1)[0][0] if is_logs else None)
+
+
+def _is_confirmed(volume: FillingVolume, growths: list[Growth]) -> bool:
+    """Return whether the growth of the logs is more than a burst, and fills the volume without other files."""
+    horizon_s = _SOON_S if (volume.left_s or 0.0) <= _SOON_S else 24 * _SOON_S
+    is_urgent = sum(growth.recent_bytes for growth in growths) >= _URGENT_SHARE * volume.free_bytes
+    return is_urgent or sum(growth.sustained_rate for growth in growths) * horizon_s >= volume.free_bytes
 
 
 def _freeing(evidence: Evidence, growth: Growth) -> list[Shrink]:

@@ -103,7 +103,10 @@ def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
 def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter local retention moves off the disks."""
     cluster, deadline = session.cluster, session.deadline
-    for topic, limits in list(_new_limits(plan, "local.", session).items())[:_TOPICS_ASSESSED]:
+    wanted = _new_limits(plan, "local.", session)
+    if rest := list(wanted)[_TOPICS_ASSESSED:]:
+        yield unknown(f"what the new local retention removes of {listed(rest)} was not estimated", topics=rest)
+    for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
         try:
             sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)
             starts = {place: partition.local_start_offset or 0 for place, partition in tiered.items()}

@@ -69,7 +69,8 @@ class View(NamedTuple):
     `plain`: what is printed in place of a table, where the result is a single value. `outcome`: the verdict of a
     registered read, of which the shell makes `code`. `observed`: the data behind the items, for further figures.
     `empty`: the note in place of a listing without items, where "no" and the noun would mislead. `lines`: a text that
-    is printed in place of a table. `footnotes`: notes that follow a table."""
+    is printed in place of a table. `footnotes`: notes that follow a table. `reported_errors`: errors
+    that the items already describe; they make the document incomplete, and leave the exit code to `outcome`."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -84,13 +85,14 @@ class View(NamedTuple):
     empty: str = ""
     lines: Sequence[str] | None = None
     footnotes: Sequence[str] = ()
+    reported_errors: Mapping[str, LogctlError] = MappingProxyType({})
 
     def document(self) -> dict[str, Any]:
         return {
             **self.extra,
             self.noun: list(self.items),
-            "complete": not self.errors,
-            "errors": [_error_entry(name, error) for name, error in self.errors.items()],
+            "complete": not (self.errors or self.reported_errors),
+            "errors": [_error_entry(name, error) for name, error in {**self.reported_errors, **self.errors}.items()],
         }
 
 

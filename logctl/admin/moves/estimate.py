@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections import deque
 from math import isfinite
+from operator import sub
 from typing import Final, NamedTuple
 
 STUCK_AFTER_S: Final = 25.0
 """More than two windows of a throttle."""
-_WINDOW_S: Final = 60.0
+_WINDOW_S: Final = 3 * STUCK_AFTER_S
 _SHORTEST_S: Final = 0.5
 _SETTLED_S: Final = 5.0
 _MARGIN: Final = 0.2
@@ -36,16 +37,20 @@ class _Sizes(NamedTuple):
 
 
 class CopyHistory:
-    """The looks of the last minute. Rates are in bytes a second, and None while the looks are too close together."""
+    """The looks of the last 75 s. Rates are in bytes a second, and None while the looks are too close together."""
 
     def __init__(self) -> None:
         self._looks: deque[_Sizes] = deque()
 
     def add(self, at_s: float, copied_bytes: int, total_bytes: int) -> None:
-        if self._looks and total_bytes < self._looks[-1].total_bytes:
-            self._looks.clear()  # retention or compaction has shrunk the log: older sizes say nothing
+        if self._looks and (total_bytes < self._looks[-1].total_bytes or copied_bytes < self._looks[-1].copied_bytes):
+            # Retention or compaction has shrunk a log. Shift the older looks, so that only this interval is lost.
+            step_s, copied, total = map(sub, (at_s, copied_bytes, total_bytes), self._looks.pop())
+            self._looks = deque(
+                _Sizes(look.at_s + step_s, look.copied_bytes + copied, look.total_bytes + total) for look in self._looks
+            )
         self._looks.append(_Sizes(at_s, copied_bytes, total_bytes))
-        while len(self._looks) > 2 and at_s - self._looks[1].at_s >= _WINDOW_S:
+        while len(self._looks) > 3 and at_s - self._looks[1].at_s >= _WINDOW_S:
             self._looks.popleft()
 
     @property
@@ -85,13 +90,23 @@ class CopyHistory:
     def stuck(self) -> str:
         """Why there is no end in sight; empty when there is."""
         old = next((one for one in reversed(self._looks) if self._looks[-1].at_s - one.at_s >= STUCK_AFTER_S), None)
-        if old is None or _remainder(self._looks[-1]) < _remainder(old):
+        if old is None:
             return ""
         if not _remainder(self._looks[-1]):
-            return "all records are copied, but the new replicas have not joined the ISR"
+            return "" if _remainder(old) else "all records are copied, but the new replicas have not joined the ISR"
         if self._looks[-1].copied_bytes <= old.copied_bytes:
             return f"no data was copied to the new replicas for {STUCK_AFTER_S:g} s"
-        return "records are written faster than they are copied to the new replicas"
+        return "records are written faster than they are copied to the new replicas" if self._is_outpaced() else ""
+
+    def _is_outpaced(self) -> bool:
+        """Return whether the remainder has grown throughout the window. Throttles and producers work in bursts, so
+        both the lowest and the highest remainders of the window's thirds are compared."""
+        remainders, count = list(map(_remainder, self._looks)), len(self._looks)
+        if self._span_s < _WINDOW_S or count < 3:
+            return False
+        thirds = [remainders[part * count // 3 : (part + 1) * count // 3] for part in range(3)]
+        lows, highs = [min(third) for third in thirds], [max(third) for third in thirds]
+        return lows == sorted(lows) and highs == sorted(highs) and lows[-1] > 0
 
 
 def _remainder(sizes: _Sizes) -> int:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import inf
 from typing import NamedTuple
 
@@ -69,23 +69,31 @@ class MoveMonitor:
         self, cluster: Cluster, deadline: Deadline, places: Iterable[TopicPartition] | None = None
     ) -> RunningMoves:
         """These partitions, or all, as far as they are being moved. Raises NotOffered where that is not reported."""
-        moving = dict(sorted(under_way(cluster, places, deadline).items()))
+        moving = under_way(cluster, places, deadline)
+        if not moving:
+            return self.measure({}, SeenReplicas(time.monotonic(), (), {}, ()), NO_THROTTLES)
+        topics = by_topic(moving)
+        cluster.refresh(deadline, topics)
+        log_dirs = reported_log_dirs(cluster, deadline, topics)
+        leaders = {place: cluster.leaders[place].node_id for place in moving if place in cluster.leaders}
+        seen = SeenReplicas(time.monotonic(), cluster.brokers, leaders, log_dirs)
+        return self.measure(moving, seen, _throttles(cluster, topics, deadline))
+
+    def measure(
+        self, moving: Mapping[TopicPartition, PartitionReassignment], seen: SeenReplicas, throttles: Throttles
+    ) -> RunningMoves:
+        """Add a sample, and return the progress of the moving partitions. Sends no request."""
         for place in self._each.keys() - moving.keys():
             del self._each[place]
             self._sizes[place] = (self._sizes[place][1],) * 2
-        if not moving:
-            return self._together([])
-        topics = by_topic(moving)
-        cluster.refresh(deadline, topics)
-        seen = _SeenReplicas(cluster, reported_log_dirs(cluster, deadline, topics))
-        throttles, known = _throttles(cluster, topics, deadline), len(self._each)
-        moves = [self._measured(place, one, seen, throttles) for place, one in moving.items()]
+        known = len(self._each)
+        moves = [self._measured(place, move, seen, throttles) for place, move in sorted(moving.items())]
         if len(self._each) > known:
             self._all = CopyHistory()  # another wave is no growth of logs
-        return self._together(moves)
+        return self._together(moves, seen.at_s)
 
     def _measured(
-        self, place: TopicPartition, one: PartitionReassignment, seen: _SeenReplicas, throttles: Throttles
+        self, place: TopicPartition, one: PartitionReassignment, seen: SeenReplicas, throttles: Throttles
     ) -> RunningMove:
         # The cluster lists the target's replicas first, in their order; the former order is lost.
         before = tuple(sorted({*one.replicas} - {*one.adding}))
@@ -103,14 +111,14 @@ class MoveMonitor:
         stuck = seen.obstacle(rest)
         return RunningMove(rest, copied, total, history.rate, None if stuck else history.time_left(), throttle, stuck)
 
-    def _together(self, moves: list[RunningMove]) -> RunningMoves:
+    def _together(self, moves: list[RunningMove], at_s: float) -> RunningMoves:
         """Partitions take turns under a throttle, so only all together can be stuck for lack of progress."""
         copied, total = (sum(sizes[field] for sizes in self._sizes.values()) for field in (0, 1))
         if not moves:
             return RunningMoves((), copied, total)
         is_measured = any(one.total_bytes is not None for one in moves)
         if is_measured:
-            self._all.add(time.monotonic(), copied, total)
+            self._all.add(at_s, copied, total)
         throttled = [one for one in moves if one.throttle_bytes_per_s]
         throttle = min((one.throttle_bytes_per_s or 0 for one in throttled), default=None)
         stuck = "; ".join(dict.fromkeys(one.stuck for one in moves if one.stuck)) or self._all.stuck
@@ -121,13 +129,19 @@ class MoveMonitor:
         return RunningMoves(moves, copied, total, self._all.rate, left, throttle, stuck)
 
 
-class _SeenReplicas:
+class SeenReplicas:
     """What brokers have reported at one look."""
 
-    def __init__(self, cluster: Cluster, log_dirs: Sequence[BrokerLogDir]) -> None:
-        self.at_s = time.monotonic()
+    def __init__(
+        self,
+        at_s: float,
+        brokers: Collection[int],
+        leaders: Mapping[TopicPartition, int],
+        log_dirs: Sequence[BrokerLogDir],
+    ) -> None:
+        self.at_s = at_s
         self.reporting = {one.broker for one in log_dirs}
-        self._cluster = cluster
+        self._brokers, self._leaders = brokers, leaders
         self._with_failed_dir = {one.broker for one in log_dirs if one.failure is not None}
         self._replicas = {
             ((replica.topic, replica.partition), one.broker): (replica.size_bytes, one.usable_bytes)
@@ -137,7 +151,7 @@ class _SeenReplicas:
         }
 
     def leader(self, place: TopicPartition) -> int:
-        return self._cluster.leaders.get(place, (-1,))[0]
+        return self._leaders.get(place, -1)
 
     def size(self, place: TopicPartition, broker: int) -> int | None:
         return self._replicas.get((place, broker), (None,))[0]
@@ -147,7 +161,7 @@ class _SeenReplicas:
             return "a moving partition has no leader to copy from"
         for broker in rest.adding:
             size, usable_bytes = self._replicas.get((rest.place, broker), (None, None))
-            if broker not in self._cluster.brokers:
+            if broker not in self._brokers:
                 return f"broker {broker} is down"
             if self.reporting and broker not in self.reporting:
                 return f"broker {broker} does not answer"

@@ -94,7 +94,9 @@ def _not_looked_at(view: ClusterView) -> Iterator[HealthFinding]:
 
 
 def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    unwatched = []
+    """Report the moves that `reassign status` calls stuck, and note the moves whose progress is not known yet."""
+    unwatched, progress = [], view.move_progress
+    obstacles = {move.rest.place: move.stuck for move in progress.moves if move.stuck} if progress else {}
     for (topic, number), move in sorted(view.moves.items()):
         gone = [broker for broker in move.adding if broker not in view.brokers]
         subject = f"partition {topic}-{number}"
@@ -102,12 +104,12 @@ def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthF
             sentence = f"the reassignment cannot finish: it needs the offline or unknown {_brokers(gone)}"
             hint = f"start the reassignment's offline brokers, or run `logctl reassign cancel {topic}:{number}`"
             yield finding_of(FindingSeverity.WARNING, subject, sentence, hint)
-        elif move.still_s is not None and move.still_s >= limits.still_s:
-            sentence = f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s"
-            if move.behind_records is not None:
-                sentence += f", and the new replicas lack {counted(move.behind_records, 'record')} in total"
-            yield finding_of(FindingSeverity.WARNING, subject, sentence, _what_holds_back(view.throttles, topic))
-        elif move.still_s is None:
+        elif obstacle := obstacles.get((topic, number)):
+            hint = f"repair that fault, or run `logctl reassign cancel {topic}:{number}`"
+            yield finding_of(FindingSeverity.WARNING, subject, f"the reassignment cannot finish: {obstacle}", hint)
+        elif progress and progress.stuck and not obstacles:
+            yield finding_of(FindingSeverity.WARNING, subject, progress.stuck, _what_holds_back(view.throttles, topic))
+        elif progress is None or progress.bytes_per_s is None:
             unwatched.append(f"{topic}:{number}")
     if unwatched:
         sentence = f"{counted(len(unwatched), 'partition')} being reassigned: {first_ten(unwatched)}"

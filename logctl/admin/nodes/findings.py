@@ -61,7 +61,6 @@ class HealthThresholds(NamedTuple):
     critical_share: float = 0.95
     behind_ms: int = 10_000
     behind_records: int = 1_000
-    still_s: float = 30.0
     transaction_ms: int = LONG_TRANSACTION_MS
     mixed_builds_ms: int = 3_600_000
 

@@ -27,9 +27,8 @@ A `ClusterView` is put together from parts, each of which costs a request or one
 did not answer in `silent`; nothing is left out without a reason. No part may use up the whole deadline: a broker that
 does not answer takes a few seconds.
 
-Whether a move gets on cannot be seen in one look. A view that is given the `earlier` one notes how long each move has
-been standing still. With `reuse` it also takes over those parts of the earlier view that change slowly and cost much,
-unless brokers have come or gone, replicas are moving, or the part showed a fault that the operator may be fixing.
+With `reuse`, a view takes over those parts of the `earlier` view that change slowly and cost much, unless brokers have
+come or gone, replicas are moving, or the part showed a fault that the operator may be fixing.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.moves.reassignments import partitions_now
@@ -66,11 +65,16 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, ClusterBroker
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
+from logctl.client.routing import Cluster, ClusterBroker, PartitionReassignment
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
 
+if TYPE_CHECKING:
+    from logctl.admin.moves.monitor import RunningMoves
+
 _PATIENCE_S: Final = 5.0
+_CONCLUSIVE_S: Final = 3.0
+_PROBE_S: Final = 1.0
 _BROKERS_SHARE: Final = 0.75
 """Each part that waits for a silent broker halves the time, and a controller that is asked too late looks absent."""
 _FACTORS: Final = {
@@ -83,16 +87,6 @@ _FACTORS: Final = {
 _METADATA_FACTOR: Final = 3
 
 
-class ReassignmentProgress(NamedTuple):
-    """Replicas of a partition that come and go. `behind_records`: what the coming ones lack, None where unknown.
-    `still_s`: how long nothing has changed, as far as this was watched; None at the first look."""
-
-    adding: tuple[int, ...]
-    removing: tuple[int, ...]
-    behind_records: int | None = None
-    still_s: float | None = None
-
-
 class ClusterView(NamedTuple):
     """A cluster at one moment. `taken_s`: when, on a clock that only runs forward."""
 
@@ -101,7 +95,7 @@ class ClusterView(NamedTuple):
     brokers: Mapping[int, ClusterBroker]
     topics: Mapping[str, Topic] = MappingProxyType({})
     min_isr: Mapping[str, int] = MappingProxyType({})
-    moves: Mapping[TopicPartition, ReassignmentProgress] = MappingProxyType({})
+    moves: Mapping[TopicPartition, PartitionReassignment] = MappingProxyType({})
     log_dirs: Mapping[int, tuple[BrokerLogDir, ...]] = MappingProxyType({})
     quorum: Quorum | None = None
     fenced: frozenset[int] = frozenset()
@@ -128,6 +122,10 @@ class ClusterView(NamedTuple):
     builds: Mapping[int, NodeBuild] = MappingProxyType({})
     controllers_without_build: tuple[int, ...] = ()
     """Separate controllers of which no build can be had, because they or the brokers lack the API."""
+    move_progress: RunningMoves | None = None
+    """Measured by `HealthMonitor`, which compares views."""
+    rushed: frozenset[str] = frozenset()
+    """The unseen parts whose time limit was too short to show that a node does not answer."""
 
 
 _EXPIRING_DAYS: Final = 30
@@ -222,18 +220,21 @@ def look(
             view = view._replace(**{field: getattr(earlier, field) for field in fields.split()})
             continue
         limit = deadline if part in ("quorum", "moves", "builds") else of_brokers
+        limit = limit.at_most(min(_PATIENCE_S, limit.left_s / 2))
         try:
             with reuse.reading(part, view.taken_s, factor):
-                view = _ASKS[part](cluster, view, limit.at_most(min(_PATIENCE_S, limit.left_s / 2)))
+                view = _ASKS[part](cluster, view, limit)
         except LogctlError as error:
             unseen[part] = error
+            if unanswered(error) and limit.timeout_s < _CONCLUSIVE_S:
+                view = view._replace(rushed=view.rushed | {part})
     view = view._replace(unseen=unseen)
     if "moves" in wanted and "moves" not in unseen:
         with suppress(LogctlError):
             limit = deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
             view = _without_ended_moves(cluster, view, limit)
             view = _with_throttle_owner(cluster, view, earlier, limit)
-    return view._replace(moves=_watched(view, earlier))
+    return view
 
 
 def _without_ended_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -308,14 +309,24 @@ def missing(partition: Any, adding: Iterable[int] = ()) -> list[int]:
 
 
 def _with_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    running = under_way(cluster, None, deadline).items()
-    return view._replace(moves={key: ReassignmentProgress(move.adding, move.removing) for key, move in running})
+    return view._replace(moves=under_way(cluster, None, deadline))
 
 
 def _with_log_dirs(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     need(cluster, "DescribeLogDirs", deadline)
     log_dirs, silent = log_dirs_by_broker(cluster, dict.fromkeys(view.brokers), deadline)
-    return view._replace(log_dirs=log_dirs, silent=silent)
+    return view._replace(log_dirs=log_dirs, silent=_probed(cluster, silent, deadline))
+
+
+def _probed(cluster: Cluster, failures: Mapping[int, LogctlError], deadline: Deadline) -> Mapping[int, LogctlError]:
+    """Send a cheap request to the brokers that did not answer in time. A broker that answers now is slow, not down."""
+    late = [broker for broker, error in failures.items() if unanswered(error)]
+    if not late or not deadline.expired:
+        return failures
+    running, silent = probe_brokers(cluster, late, deadline.at_least(_PROBE_S))
+    hint = "the broker or this machine is busy: raise --timeout"
+    slow = {broker: OperationFailed(f"broker {broker} runs, but did not answer in time", hint) for broker in running}
+    return {**failures, **(silent if deadline.timeout_s < _PROBE_S else {}), **slow}
 
 
 def _with_coordinators(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -401,6 +412,8 @@ def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) ->
     from logctl.admin.topics.compaction import compaction_status
 
     found = compaction_status(cluster, (), deadline)
+    if found.failures and deadline.expired and not view.silent:
+        raise next(iter(found.failures.values()))
     failed = ((one.place, one.broker, one.failure) for one in found.replicas if one.failure)
     return view._replace(
         uncompacted={f"{topic}-{number} on broker {node}": why for (topic, number), node, why in failed}
@@ -473,33 +486,6 @@ _ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]]
 }
 """What a broker knows by itself comes first: a question that it passes on to a controller which is silent keeps the
 answers behind it waiting."""
-
-
-def _watched(view: ClusterView, earlier: ClusterView | None) -> dict[TopicPartition, ReassignmentProgress]:
-    """The moves, with what their coming replicas lack and how long they have been standing still."""
-    watched = {}
-    for place, move in view.moves.items():
-        now = move._replace(behind_records=_behind(view, place, move))
-        before = earlier.moves.get(place) if earlier is not None else None
-        if before is not None and earlier is not None:
-            gap_s = view.taken_s - earlier.taken_s
-            same = before._replace(still_s=None) == now and _in_sync(view, place) == _in_sync(earlier, place)
-            now = now._replace(still_s=(before.still_s or 0.0) + gap_s if same else 0.0)
-        watched[place] = now
-    return watched
-
-
-def _behind(view: ClusterView, place: TopicPartition, move: ReassignmentProgress) -> int | None:
-    if not all(broker in view.log_dirs for broker in move.adding):
-        return None
-    lags = (one.offset_lag(place) for broker in move.adding for one in view.log_dirs[broker])
-    return sum(max(0, lag) for lag in lags)
-
-
-def _in_sync(view: ClusterView, place: TopicPartition) -> tuple[int, ...]:
-    topic = view.topics.get(place[0])
-    found = [one.isr for one in topic.partitions if one.number == place[1]] if topic is not None else []
-    return found[0] if found else ()
 
 
 def log_dir_paths(view: ClusterView) -> list[str]:

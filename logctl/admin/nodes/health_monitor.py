@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from logctl.admin.moves.monitor import MoveMonitor, SeenReplicas
 from logctl.admin.nodes.checks import judge, known, parts_of
 from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, verdict
 from logctl.admin.nodes.health import ClusterView, look
@@ -41,10 +42,30 @@ class HealthMonitor:
         self._clock = clock
         self._earlier: ClusterView | None = None
         self._reuse = reuse or Reuse()
+        self._moves = MoveMonitor()
 
     def look(self, cluster: Cluster, deadline: Deadline) -> HealthReport:
         """The health now. Raises only when no broker can be reached."""
         parts = parts_of(self.checks)
         view = look(cluster, deadline, parts, earlier=self._earlier, clock=self._clock, reuse=self._reuse)
         self._earlier = view
+        return self.report(view)
+
+    def report(self, view: ClusterView) -> HealthReport:
+        """Judge the next view, with the progress of its moves since the earlier views. Sends no request."""
+        if visible := {place: move for place, move in view.moves.items() if place[0] in view.topics}:
+            view = view._replace(move_progress=self._moves.measure(visible, _seen_replicas(view), view.throttles))
+        elif "moves" not in view.unseen:
+            self._moves = MoveMonitor()
         return HealthReport(view, judge(view, self.checks, self._limits))
+
+
+def _seen_replicas(view: ClusterView) -> SeenReplicas:
+    leaders = {
+        (name, partition.number): partition.leader
+        for name in {name for name, _ in view.moves} & view.topics.keys()
+        for partition in view.topics[name].partitions
+        if partition.leader is not None
+    }
+    directories = [directory for directories in view.log_dirs.values() for directory in directories]
+    return SeenReplicas(view.taken_s, view.brokers, leaders, directories)

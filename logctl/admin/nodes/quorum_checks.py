@@ -32,13 +32,18 @@ def active_controller(view: ClusterView, limits: HealthThresholds) -> Iterator[H
     elif failure is None or isinstance(failure, NotOffered):
         if view.controller_id < 0:
             yield finding_of(FindingSeverity.CRITICAL, CLUSTER, "there is no active controller", hint)
-        elif view.controller_id in view.silent:
+        elif view.controller_id in view.silent and unanswered(view.silent[view.controller_id]):
             sentence = f"the active controller does not answer: {view.silent[view.controller_id].message}"
             yield finding_of(FindingSeverity.CRITICAL, f"broker {view.controller_id}", sentence, hint)
-    elif failure.kafka_name in _NO_LEADER or unanswered(failure):
+    elif failure.kafka_name in _NO_LEADER or (unanswered(failure) and _is_silence_conclusive(view)):
         yield finding_of(FindingSeverity.CRITICAL, CLUSTER, f"no controller answers: {failure.message}", hint)
     else:
         yield not_made("quorum", failure)
+
+
+def _is_silence_conclusive(view: ClusterView) -> bool:
+    """Return whether the controller had enough time to answer, or a broker is missing as well."""
+    return "quorum" not in view.rushed or bool(view.fenced) or any(map(unanswered, view.silent.values()))
 
 
 _NO_LEADER: Final = ("NOT_LEADER_OR_FOLLOWER", "LEADER_NOT_AVAILABLE", "NOT_CONTROLLER", "BROKER_NOT_AVAILABLE")

@@ -107,7 +107,10 @@ def _from_snapshot(session: Session, facts: list[SnapshotFact], projection: Proj
 
 
 def _from_item(session: Session, read: RegisteredRead, fact: ItemFact) -> Any:
-    [item] = read.poller({})(session).items
+    view = read.poller({})(session)
+    [item] = view.items
+    for failure in view.errors.values():
+        raise Unreachable(failure.message, failure.hint)
     return item[fact.name] if fact.of_item is None else fact.of_item(item)
 
 

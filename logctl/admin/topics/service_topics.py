@@ -36,6 +36,12 @@ class ServiceTopic(NamedTuple):
     is_certain: bool = True
 
 
+def is_service_state(topic: str) -> bool:
+    """Return whether the dashboard hides the topic with the internal topics. Only names with an underscore in front
+    count, which would fill the top of the list; no records are read for that."""
+    return topic.startswith("_") and bool(reserved_content(topic) or customary_format(topic))
+
+
 def service_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, ServiceTopic]:
     """Return those of the topics that hold a service's state, or may hold it. A topic that cannot be read counts only
     if it has a service's name."""

@@ -123,8 +123,8 @@ class BlockingTransaction(NamedTuple):
 def blocking_transactions(
     cluster: Cluster, partitions: Wanted, now_ms: int, deadline: Deadline, *, identify: bool = True
 ) -> tuple[BlockingTransaction, ...]:
-    """Oldest first. Partitions whose leader does not answer are left out. `identify`: ask the coordinators. Raises
-    AccessDenied if the producers of a blocked partition may not be described."""
+    """Oldest first. `identify`: ask the coordinators. Raises AccessDenied if the producers of a blocked partition may
+    not be described, and the partition's error if the time ran out. Other partitions that fail are left out."""
     ends = _ends_of_blocked(cluster, partitions, deadline)
     oldest = _oldest_open(cluster, ends, deadline)
     if not oldest:
@@ -143,8 +143,14 @@ def blocking_transactions(
     return tuple(sorted(found, key=lambda transaction: (not transaction.is_hanging, -(transaction.age_ms or 0))))
 
 
+def _raise_if_late(failures: Iterable[LogctlError], deadline: Deadline) -> None:
+    for failure in failures if deadline.expired else ():
+        raise failure
+
+
 def _ends_of_blocked(cluster: Cluster, partitions: Wanted, deadline: Deadline) -> dict[TopicPartition, Range]:
     found = edges(cluster, partitions, deadline, first=False)
+    _raise_if_late(found.failures.values(), deadline)
     return {
         (topic, number): Range(stable, end)
         for topic in partitions
@@ -160,6 +166,7 @@ def _oldest_open(cluster: Cluster, ends: Mapping[TopicPartition, Range], deadlin
     for failure in producers.failures.values():
         if isinstance(failure, AccessDenied):
             raise failure
+    _raise_if_late(producers.failures.values(), deadline)
     newest_first = sorted(producers.states, key=lambda state: -state.start_offset)
     blocking = (state for state in newest_first if 0 <= state.start_offset < ends[state.place].end)
     return sorted({state.place: state for state in blocking}.values())

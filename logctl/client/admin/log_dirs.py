@@ -70,13 +70,6 @@ class BrokerLogDir(NamedTuple):
         """Kafka's name of the directory's error, or None."""
         return None if self.failure is None else self.failure.kafka_name
 
-    def offset_lag(self, place: TopicPartition) -> int:
-        """Return the total offset lag of a partition's replicas in this directory."""
-        topic, number = place
-        return sum(
-            replica.offset_lag for replica in self.replicas if replica.partition == number and replica.topic == topic
-        )
-
 
 class Directories(NamedTuple):
     """The reported directories, by broker and path, and why others are missing, by broker."""

@@ -55,7 +55,7 @@ _PACKERS: Final = 3
 GROUPS: Final = (
     DemoGroup("shipping", ("orders", "inventory"), members=2),
     DemoGroup("analytics", ("clicks",), members=2),
-    DemoGroup("billing", (PAYMENTS.name,), rate=PAYMENTS.rate * 0.85),
+    DemoGroup("billing", (PAYMENTS.name,), rate=PAYMENTS.rate * 1.3),
     DemoGroup("fraud", (PAYMENTS.name,), is_strict=True),
     DemoGroup("reports", (ARCHIVE.name,), is_batch_job=True),
 )

@@ -97,6 +97,7 @@ def _diagnose_silence(session: Session, error: LogctlError) -> Item:
 def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.causes.incident_log import IncidentLog
     from logctl.admin.nodes.health import faulty_topics, partition_counts
+    from logctl.admin.topics.service_topics import is_service_state
 
     report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)
     view, incidents = report.observed.view, kept(session, "incidents", IncidentLog)
@@ -108,6 +109,10 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     whole["incidents"] = incidents.add(report.observed, health["causes"])
     whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view).items()}
     whole["moves"] = _moves(view)
+    if (progress := view.move_progress) and progress.total_bytes:
+        whole["moved_bytes"] = [progress.copied_bytes, progress.total_bytes]
+    listed = [topic for topic in view.topics.values() if not (topic.internal or is_service_state(topic.name))]
+    whole["listed"] = {"topics": len(listed), "partitions": sum(len(topic.partitions) for topic in listed)}
     bytes_in, bytes_out = _byte_rates(session, view)
     whole |= rate_facts("in", bytes_in, view) | rate_facts("out", bytes_out, view)
     whole["broker_figures"] = broker_figures(view, kept(session, "broker addresses", dict), bytes_in, bytes_out)
@@ -136,7 +141,6 @@ def _moves(view: ClusterView) -> list[dict[str, Any]]:
             "topic": topic,
             "adding": list(move.adding),
             "removing": list(move.removing),
-            "behind_records": move.behind_records,
         }
         for (topic, number), move in view.moves.items()
     ]

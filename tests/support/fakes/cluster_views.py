@@ -80,6 +80,13 @@ def sampled(*samples, every_s=5.0):
     return {"view": SOUND._replace(log_dirs=log_dirs), "growth": meter.growth}
 
 
+def sustained(*samples):
+    """As `sampled`, after 100 s of growth at the rate of the first interval."""
+    (size, free), (later_size, _) = samples[:2]
+    step = later_size - size
+    return sampled(*((size - count * step, free + count * step) for count in range(20, 0, -1)), *samples)
+
+
 def growing(step, count=4, free=50 * GIB):
     return [(10 * GIB + number * step, free - number * step) for number in range(count)]
 

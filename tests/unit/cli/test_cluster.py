@@ -11,7 +11,10 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.fixtures.cli import CommandResult, run_in_process
 
+from logctl.admin.causes.listing import HEALTH, folded, health_item
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.health import ClusterView, was_cut_short
+from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Unreachable
 from logctl.wire import errors
@@ -134,3 +137,33 @@ def test_waiting_reports_the_last_checks_that_had_time_to_finish(scripted: Scrip
     assert done.code == 6
     assert "without a leader" in done.out
     assert "no controller answers" not in done.out
+
+
+def test_a_muted_cause_is_counted_and_keeps_the_exit_code(scripted: ScriptedCluster) -> None:
+    scripted.topics["orders"] = [1, -1]
+    assert "'other cluster replication'" in logctl(scripted, "cluster", "mute", "replication").err
+    assert logctl(scripted, "cluster", "mute", "other cluster replication", "--reason", "known").code == 0
+    health = logctl(scripted, "cluster", "health")
+    assert (health.code, "1 muted cause" in health.out, "critical: 1 partition" in health.out) == (1, True, False)
+    [mute] = document(logctl(scripted, "cluster", "mutes", "-o", "json"))["mutes"]
+    assert (mute["severity"], mute["reason"]) == ("critical", "known")
+    assert [logctl(scripted, "cluster", "unmute", mute["name"]).code for _ in range(2)] == [0, 1]
+
+
+@pytest.mark.parametrize(("api", "check"), [("DescribeQuorum", "controller"), ("DescribeLogDirs", "full-log-dirs")])
+def test_a_node_that_had_too_little_time_is_not_blamed(scripted: ScriptedCluster, monkeypatch, api, check) -> None:
+    monkeypatch.setattr("logctl.admin.nodes.health._PATIENCE_S", 0.1)
+    monkeypatch.setattr("logctl.admin.nodes.health._PROBE_S", 60.0)
+    scripted.answer(api, lambda request, version: SILENCE)
+    done = logctl(scripted, "cluster", "health", check, "-o", "json")
+    assert (done.code, document(done)["complete"]) == (1, False)
+    assert [cause["title"] for cause in document(done)["clusters"][0]["causes"]] == ["1 health check could not run"]
+
+
+def test_a_healthy_cluster_takes_a_few_lines_on_a_terminal() -> None:
+    findings = [HealthFinding(f"check-{n % 5}", FindingSeverity.INFO, f"broker {n}", "a remark") for n in range(30)]
+    item = health_item(HealthReport(ClusterView("id", 1, {}), findings), [])
+    assert folded(HEALTH.view([item]), findings).nested.brief(item).splitlines()[3:] == [
+        "note: broker 2: a remark (and 5 similar)",
+        "add -o wide for details and 2 more notes",
+    ]

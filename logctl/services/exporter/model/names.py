@@ -99,6 +99,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         ("node_id", *BUILD_LABELS),
         "Always 1; the labels give each logctl node's build. Read with the health checks.",
     ),
+    "logctl_health_mute": (
+        ("cause", "severity"),
+        "Always 1, for each cause that is muted on the exporter's machine. Muted findings are still counted.",
+    ),
     "logctl_health_partitions": (("check",), "Number of partitions in which the health check found a problem."),
     "logctl_exporter_up": ((), "1 if the cluster answered the exporter's latest poll, else 0."),
     "logctl_exporter_complete": (

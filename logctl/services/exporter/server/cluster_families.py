@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Final
 
+from logctl.admin.causes.mutes import read_mutes
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.findings import FindingSeverity
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.topics.sizes import sum_up
 from logctl.client.admin.log_dirs import Directories
 from logctl.client.admin.partition_offsets import Edges
+from logctl.client.deadline import now_ms
 from logctl.client.routing import Metadata
+from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.common.metrics.process import build_labels
@@ -111,4 +115,8 @@ def health_families(health: TimedHealth) -> list[Family]:
     for node_id, node in health.report.view.builds.items():
         if node.build is not None:
             builds.add(1, node_id, *build_labels(node.build))
-    return [verdict, by_check, by_subject, partitions, builds]
+    mutes = family("logctl_health_mute")
+    with suppress(LogctlError):  # a file that cannot be read mutes nothing
+        for mute in read_mutes(health.report.view.cluster_id, now_ms()).values():
+            mutes.add(1, mute.name, mute.severity)
+    return [verdict, by_check, by_subject, partitions, builds, mutes]

@@ -1,7 +1,8 @@
 """The health checks and the log directories of a reading.
 
 On a large cluster these cost more than all other parts, so a result is repeated for up to a minute, and only while
-brokers, topics, leaders and in-sync replicas are unchanged. The result carries the time at which it was read.
+brokers, topics, leaders and in-sync replicas are unchanged and no partition moves. The result carries the time at which
+it was read.
 """
 
 from __future__ import annotations
@@ -77,7 +78,7 @@ class HealthReader:
         if last is None or not self._reuse.is_fresh(HEALTH, now_s):
             return None
         view = last.report.view
-        if now_s - view.taken_s > _LONGEST_REUSE_S or any(map(unanswered, last.check_failures.values())):
+        if view.moves or now_s - view.taken_s > _LONGEST_REUSE_S or any(map(unanswered, last.check_failures.values())):
             return None
         return last if view.brokers == brokers and view.topics == topics else None
 

@@ -13,11 +13,13 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.causes.evidence import Backlog, Unexplained, extent_of, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.retention import read_retention
+from logctl.admin.causes.services import START_MS, starting_finding
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
@@ -102,11 +104,19 @@ def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[Heal
     if control.definition is None or control.phase.is_failed_over:
         return []
     time_ms = now_ms()
+    if not control.instances and _is_new(cluster, name, time_ms, deadline):
+        return [starting_finding(MIRROR_CHECK, f"mirror {name}")]
     copies = {control.definition.target_topic(topic): topic for topic in _delays_ms(control, time_ms)}
     rules = read_retention(cluster, copies, deadline) if copies else {}
     retention_ms = {copies[copy]: rule.retention_ms for copy, rule in rules.items() if rule.deletes}
     retention_ms |= source_retentions_ms(control) if copies else {}
     return findings_of_mirror(control, retention_ms, time_ms)
+
+
+def _is_new(cluster: Cluster, name: str, time_ms: int, deadline: Deadline) -> bool:
+    """Return whether the first record of the control topic was written within the time that a start may take."""
+    first_records, _ = spots_at(cluster, [(control_topic(name), 0)], 0, False, deadline)
+    return any(time_ms - timestamp_ms < START_MS for _, timestamp_ms, *_ in first_records.values())
 
 
 def _finding(name: str, sentence: str, hint: str, code: MirrorCode = MirrorCode.PROBLEM) -> HealthFinding:

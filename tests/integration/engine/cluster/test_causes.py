@@ -142,9 +142,9 @@ def test_deleted_records_are_not_counted_as_skipped(folder):
 
 
 def test_a_default_quota_of_this_machine_is_a_cause_until_it_is_removed(folder):
-    assert "ALL producers" in folder.admin("quota", "set", "producer_byte_rate=20MiB", "--client-defaults", "-y").err
-    apply(folder, cause_titled(folder, "All producers are throttled")["remedies"][0])
-    assert "throttled" not in folder.admin("cluster", "health", code=None).out
+    assert "ALL producers" in folder.admin("quota", "set", "producer_byte_rate=20KiB", "--client-defaults", "-y").err
+    apply(folder, cause_titled(folder, "A low default producer quota is set")["remedies"][0])
+    assert "quota" not in folder.admin("cluster", "health", code=None).out
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])

@@ -21,15 +21,15 @@ from support.fakes.cluster_views import (
 
 from logctl.admin.causes.listing import HEALTH, folded, health_item
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.moves.monitor import RunningMoves
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
 from logctl.admin.nodes.findings import verdict
-from logctl.admin.nodes.health import ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.cluster_identity import OtherCluster
-from logctl.client.routing import refusal
+from logctl.client.routing import PartitionReassignment, refusal
 from logctl.common.errors import Unreachable
 from logctl.common.node_description import LocalNode
 from logctl.local.node_faults import NodeFault, faults_of
@@ -99,7 +99,7 @@ def test_a_dead_broker_names_the_partitions_that_refuse_writes():
 
 
 def test_a_move_that_leaves_too_few_replicas_in_sync_is_the_cause():
-    moves = {("big", 0): ReassignmentProgress((2,), (1,))}
+    moves = {("big", 0): PartitionReassignment((2,), (1,))}
     view = SOUND._replace(topics=topic("big", 1, isr=(1,), replicas=(2, 1)), min_isr={"big": 2}, moves=moves)
     [cause] = causes(view)
     assert (cause["title"], cause["severity"]) == ("Reassignment blocks 1 partition", "critical")
@@ -158,7 +158,8 @@ THROTTLES = Throttles({"orders": REPLICAS}, {1: dict.fromkeys(RATES, MIB)}, {})
             "other", "6 partitions under-replicated", "partition list --under-replicated",
         ),
         (
-            {"moves": {("orders", 0): ReassignmentProgress((3,), (), 5, 60.0)}, "throttles": THROTTLES},
+            {"moves": {("orders", 0): PartitionReassignment((3,), ())}, "throttles": THROTTLES,
+             "move_progress": RunningMoves(stuck="no data was copied")},
             "other", "A reassignment is stuck", "reassign status",
         ),
     ],
@@ -210,7 +211,7 @@ def test_uneven_bytes():
         holding(KIB, 25, 25, 0),
         holding(GIB, 25, 24, 22),
         holding(GIB, 1, 0, 0),
-        holding(MIB, 25, 25, 6)._replace(moves={("orders", 0): ReassignmentProgress((3,), ())}),
+        holding(MIB, 25, 25, 6)._replace(moves={("orders", 0): PartitionReassignment((3,), ())}),
     ],
     ids=["small", "even", "no move helps", "moving"],
 )

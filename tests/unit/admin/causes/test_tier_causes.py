@@ -5,7 +5,19 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from support.fakes.cluster_views import GIB, MIB, NOW_MS, SOUND, causes, commands, growing, labels, sampled, topic
+from support.fakes.cluster_views import (
+    GIB,
+    MIB,
+    NOW_MS,
+    SOUND,
+    causes,
+    commands,
+    growing,
+    labels,
+    sampled,
+    sustained,
+    topic,
+)
 
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Evidence, LocalRetention, RetentionRules
@@ -125,7 +137,7 @@ def test_two_checks_of_the_metadata_topics_replicas_are_one_cause():
 
 
 def filling(**local):
-    return causes(**sampled(*growing(100 * MIB)), retention={"orders": RetentionRules(local=LocalRetention(**local))})
+    return causes(**sustained(*growing(100 * MIB)), retention={"orders": RetentionRules(local=LocalRetention(**local))})
 
 
 def test_a_tiered_topic_gets_a_local_limit():

@@ -21,6 +21,7 @@ from support.fakes.cluster_views import (
     growing,
     labels,
     sampled,
+    sustained,
     titles,
     topic,
 )
@@ -41,7 +42,7 @@ def stepping(*steps):
 
 
 def test_a_volume_below_the_threshold_is_forecast_and_limited_without_a_deletion():
-    evidence = sampled(*growing(100 * MIB))
+    evidence = sustained(*growing(100 * MIB))
     [cause] = causes(**evidence, retention=RULES)
     assert cause["title"] == "Disk full in 42 min (broker 1)"
     assert cause["detail"] == "topic orders grows by 20.0 MiB/s; 49.7 GiB free on the broker's disk"
@@ -53,20 +54,20 @@ def test_a_volume_below_the_threshold_is_forecast_and_limited_without_a_deletion
 @pytest.mark.parametrize(
     ("steps", "rate"),
     [
-        ([4 * KIB, -4 * KIB, 4 * KIB, 30 * MIB, GIB], "204.8 MiB/s"),
+        ([100 * MIB] * 4 + [GIB], "204.8 MiB/s"),
         ([GIB] * 9 + [100 * MIB], "20.0 MiB/s"),
         ([GIB] * 3 + [0, 0, 300 * MIB] * 2 + [0, 0], "20.0 MiB/s"),
     ],
-    ids=["just begun", "slowed down", "in bursts under a quota"],
+    ids=["sped up", "slowed down", "in bursts under a quota"],
 )
 def test_the_forecast_follows_the_newest_rate(steps, rate):
-    [cause] = causes(**sampled(*stepping(*steps)), retention=RULES)
+    [cause] = causes(**sustained(*stepping(*steps)), retention=RULES)
     assert cause["detail"].startswith(f"topic orders grows by {rate}")
 
 
 @pytest.mark.parametrize(("quota", "is_offered"), [(None, True), (GIB, True), (20 * MIB, False)])
 def test_a_quota_comes_first_where_retention_is_too_late_unless_one_is_set(quota, is_offered):
-    [cause] = causes(**sampled(*growing(GIB)), retention=RULES, producer_quota=quota and ProducerQuota(quota))
+    [cause] = causes(**sustained(*growing(GIB)), retention=RULES, producer_quota=quota and ProducerQuota(quota))
     late = "at the current write rate, the disk fills before retention frees space"
     assert (cause["severity"], cause["detail"].split("; ")[1]) == ("critical", late)
     assert labels(cause)[:-2] == ["slow ALL producers to 11MiB/s per client id and broker"] * is_offered
@@ -77,12 +78,12 @@ def test_a_quota_comes_first_where_retention_is_too_late_unless_one_is_set(quota
 def test_a_forecast_lasts_between_irregular_bursts(pause):
     steps = [GIB] * 3 + [pause] * 5 + [GIB] + [pause] * 2 + [GIB] + [pause] * 9
     for count in range(3, len(steps) + 1):
-        assert titles(**sampled(*stepping(*steps[:count])), retention=RULES), count
-    assert not titles(**sampled(*stepping(*steps, *[pause] * 4)), retention=RULES)
+        assert titles(**sustained(*stepping(*steps[:count])), retention=RULES), count
+    assert not titles(**sustained(*stepping(*steps, *[pause] * 4)), retention=RULES)
 
 
 def test_the_quota_cannot_be_removed_while_a_disk_fills():
-    _, note = causes(**sampled(*growing(GIB)), retention=RULES, producer_quota=ProducerQuota(20 * KIB, set_ms=77))
+    _, note = causes(**sustained(*growing(GIB)), retention=RULES, producer_quota=ProducerQuota(20 * KIB, set_ms=77))
     assert (note["kind"], note["remedies"]) == ("throttle-left", [])
 
 
@@ -94,7 +95,7 @@ def test_a_quota_that_this_machine_set_can_be_removed():
 
 @pytest.mark.parametrize("free", [50 * GIB, 12 * GIB], ids=["a forecast", "also a finding"])
 def test_a_dead_broker_comes_before_a_critical_forecast_and_groups(free):
-    evidence = sampled(*growing(GIB, free=free))
+    evidence = sustained(*growing(GIB, free=free))
     view = WITHOUT_2._replace(log_dirs=evidence["view"].log_dirs)
     found = causes(view, growth=evidence["growth"], backlogs=[backlog("behind", start=5100)])
     assert [(cause["kind"], cause["severity"]) for cause in found] == [
@@ -121,7 +122,7 @@ def test_deleted_segments_are_awaited_and_nothing_more_is_deleted(rounds, detail
     [
         (growing(MIB), RULES),
         (growing(100 * MIB, count=2), RULES),
-        (growing(100 * MIB), {"orders": RetentionRules(retention_bytes=12 * GIB)}),
+        (growing(100 * MIB, count=22), {"orders": RetentionRules(retention_bytes=12 * GIB)}),
         ([(GIB, free) for _, free in growing(GIB)], RULES),
         (
             [(size * GIB, free * GIB) for size, free in ((20, 22), (21, 21), (15, 20), (16, 19))],
@@ -138,7 +139,10 @@ def test_growth_that_is_no_forecast(samples, rules):
 
 
 def test_lasting_growth_of_other_files_is_not_blamed_on_a_topic():
-    [cause] = causes(**sampled(*[(GIB, free) for _, free in growing(GIB)], every_s=30.0), retention=RULES)
+    [cause] = causes(
+        **sampled(*[(GIB, free) for _, free in growing(GIB, free=15 * GIB)], every_s=30.0), retention=RULES
+    )
+    assert cause["title"] == "Disk 88% full (broker 1)"
     assert "files other than partition data fill the volume" in cause["detail"]
     assert commands(cause) == ["logdir list"]
 
@@ -192,6 +196,18 @@ def test_volumes_that_one_topic_has_filled_are_one_cause():
     [cause] = causes(with_full_brokers(BROKERS, 900), retention={"orders": rules})
     assert cause["title"] == "Disk full (brokers 1, 2, 3)"
     assert commands(cause)[0].startswith("config set retention.bytes=")
+
+
+def test_nearly_full_volumes_are_one_cause_with_the_figures_of_the_fullest():
+    log_dirs = {node: directory(node, {("orders", 0): 80 * GIB}, (14 - node) * GIB) for node in BROKERS}
+    [cause] = causes(SOUND._replace(log_dirs=log_dirs), retention=RULES)
+    assert cause["title"] == "Disk 89% full (brokers 1, 2, 3)"
+    assert cause["detail"].endswith("11.0 GiB free on the disk of broker 3")
+
+
+@pytest.mark.parametrize(("rate", "notes"), [(40 * KIB, []), (2 * MIB, ["A default quota may slow producers"])])
+def test_a_default_quota_is_noted_only_if_producers_may_reach_it(rate, notes):
+    assert titles(**sampled(*growing(5 * rate)), producer_quota=ProducerQuota(2 * MIB, set_ms=77)) == notes
 
 
 def test_no_topic_is_blamed_for_a_full_volume_that_mostly_holds_other_files():

@@ -28,6 +28,12 @@ def test_a_first_burst_does_not_shorten_the_estimate():
     assert history(100, 0, 6).time_left(by_throttle_s=50).likely_s == 50
 
 
+def test_a_deleted_segment_does_not_end_the_verdict():
+    outpaced = history(5, 9, 80)
+    outpaced.add(81, 405, 900)
+    assert "written faster" in outpaced.stuck
+
+
 def test_a_slow_start_counts_only_when_it_lasts():
     assert [history(10, 0, seconds).time_left(by_throttle_s=50).likely_s for seconds in (2, 10)] == [50, 90]
 
@@ -41,8 +47,8 @@ def test_later_waves_are_estimated_at_the_rate_that_the_busiest_broker_reaches()
 @pytest.mark.parametrize(("copied", "written", "reason"), [(0, 0, "no data was copied"), (5, 9, "written faster")])
 def test_a_copy_without_an_end_is_stuck_but_not_within_the_pause_of_a_throttle(copied, written, reason):
     assert history(copied, written, 12).stuck == ""
-    assert reason in history(copied, written, 30).stuck
-    assert history(copied, written, 30).time_left() is None
+    assert reason in history(copied, written, 75).stuck
+    assert history(copied, written, 75).time_left() is None
 
 
 @pytest.mark.parametrize(

@@ -7,11 +7,12 @@ from typing import Any
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.moves.monitor import RunningMoves
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, Stray
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, verdict
-from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
+from logctl.admin.nodes.health import ClusterView
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.shared_settings import DifferingSetting
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
@@ -21,7 +22,7 @@ from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.log_dirs import LogDirReplica as HeldReplica
 from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.link import Address
-from logctl.client.routing import ClusterBroker, refusal
+from logctl.client.routing import ClusterBroker, PartitionReassignment, refusal
 from logctl.common.build import Build
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire import errors
@@ -189,21 +190,24 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ("offline-log-dirs", changed(silent={2: Unreachable("mute")}), "warning", "broker 2", "could not be checked"),
     (
         "stuck-moves",
-        changed(moves={("orders", 1): ReassignmentProgress((4,), (1,))}),
+        changed(moves={("orders", 1): PartitionReassignment((4,), (1,))}),
         "warning",
         "partition orders-1",
         "cannot finish: it needs the offline or unknown broker 4",
     ),
     (
         "stuck-moves",
-        changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)}),
+        changed(
+            moves={("orders", 1): PartitionReassignment((2,), (1,))},
+            move_progress=RunningMoves(stuck="no data was copied"),
+        ),
         "warning",
         "partition orders-1",
-        "has made no progress for 40 s, and the new replicas lack 70 records in total",
+        "no data was copied",
     ),
     (
         "stuck-moves",
-        changed(moves={("orders", 1): ReassignmentProgress((2,), (1,))}),
+        changed(moves={("orders", 1): PartitionReassignment((2,), (1,))}),
         "info",
         "cluster",
         "1 partition being reassigned",
@@ -378,7 +382,7 @@ def test_a_fault_is_found_by_its_check(check: str, view: ClusterView, severity: 
     [
         *map(in_racks, ("abca", "aaba", "aaaa", "a-ab", "aa bc")),
         in_racks("aabc", log_dirs={4: (GOOD_DIR._replace(cordoned=True),)}),
-        in_racks("aabc", moves={("orders", number): ReassignmentProgress((3,), ()) for number in (0, 1)}),
+        in_racks("aabc", moves={("orders", number): PartitionReassignment((3,), ()) for number in (0, 1)}),
     ],
 )
 def test_partitions_that_no_repair_would_spread_further_are_no_finding(view: ClusterView) -> None:
@@ -390,7 +394,11 @@ def test_every_check_has_a_case() -> None:
 
 
 def test_replicas_that_a_move_is_adding_are_not_missed() -> None:
-    moving = with_partition(partition(isr=(1, 2)), moves={("orders", 0): ReassignmentProgress((3,), (), None, 0.0)})
+    moving = with_partition(
+        partition(isr=(1, 2)),
+        moves={("orders", 0): PartitionReassignment((3,), ())},
+        move_progress=RunningMoves(bytes_per_s=1.0),
+    )
     assert judge(moving, ["under-replicated", "at-min-isr"]) == []
 
 
@@ -407,13 +415,15 @@ def test_the_missing_replicas_of_an_internal_topic_are_added_by_a_command() -> N
     [found] = judge(scarce._replace(brokers=two_up, fenced=frozenset({3})), ["internal-topics"])
     assert found.hint == f"start the missing brokers; then {command}"
     assert judge(scarce._replace(brokers=two_up), ["internal-topics"]) == [], "there is no third broker"
-    coming = {(OFFSETS, 1): ReassignmentProgress((3,), ())}
+    coming = {(OFFSETS, 1): PartitionReassignment((3,), ())}
     added = topic(partition(0), partition(1)._replace(isr=(1, 2)), name=OFFSETS)
     assert judge(scarce._replace(topics={OFFSETS: added}, moves=coming), ["internal-topics"]) == []
 
 
 def test_a_stuck_reassignment_is_reported_with_its_throttle() -> None:
-    stuck = changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)})
+    stuck = changed(
+        moves={("orders", 1): PartitionReassignment((2,), (1,))}, move_progress=RunningMoves(stuck="no data was copied")
+    )
     [found] = judge(stuck, ["stuck-moves"])
     assert found.hint.startswith("the reassignment is not throttled")
     throttles = Throttles({"orders": REPLICAS}, {1: {RATES[0]: 5000}, 2: {RATES[1]: 4000}}, {})
@@ -444,7 +454,7 @@ def test_a_forgotten_throttle_is_removed_by_the_commands_that_are_named() -> Non
     assert [one.hint for one in judge(changed(throttles=left), ["forgotten-throttles"])] == [
         "run `logctl reassign throttle clear --all` to remove all replication throttles"
     ] * 3
-    moving = changed(throttles=left, moves={("a", 0): ReassignmentProgress((2,), (1,))})
+    moving = changed(throttles=left, moves={("a", 0): PartitionReassignment((2,), (1,))})
     assert judge(moving, ["forgotten-throttles"]) == []
 
 
@@ -477,26 +487,6 @@ def test_what_could_not_be_seen_is_not_taken_for_healthy(part: str) -> None:
 def test_a_check_that_there_is_not_is_refused() -> None:
     with pytest.raises(UsageError, match="no health check 'offlin'"):
         judge(HEALTHY, ["offlin"])
-
-
-@pytest.mark.parametrize(
-    ("before", "now", "still_s"),
-    [
-        (ReassignmentProgress((2,), (), 70), ReassignmentProgress((2,), ()), 5.0),
-        (ReassignmentProgress((2,), (), 70, 20.0), ReassignmentProgress((2,), ()), 25.0),
-        (ReassignmentProgress((2,), (), 80, 20.0), ReassignmentProgress((2,), ()), 0.0),
-        (ReassignmentProgress((3,), (), 70, 20.0), ReassignmentProgress((2,), ()), 0.0),
-    ],
-)
-def test_how_long_a_move_stands_still_shows_from_look_to_look(
-    before: ReassignmentProgress, now: ReassignmentProgress, still_s: float
-) -> None:
-    place = ("orders", 0)
-    earlier = changed(moves={place: before}, taken_s=100.0)
-    coming = GOOD_DIR._replace(replicas=(HeldReplica(*place, 10, 70, True),))
-    view = changed(moves={place: now}, log_dirs={2: (coming,)}, taken_s=105.0)
-    assert _watched(view, earlier)[place] == ReassignmentProgress((2,), (), 70, still_s)
-    assert _watched(view, None)[place].still_s is None
 
 
 def test_a_directory_that_its_node_has_no_more_is_no_laggard() -> None:

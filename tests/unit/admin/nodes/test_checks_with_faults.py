@@ -66,7 +66,8 @@ def test_a_check_asks_for_no_more_than_it_needs() -> None:
 def test_a_broker_without_an_answer_is_named_and_the_others_are_checked() -> None:
     with ScriptedCluster(1, 2, topics={"orders": [1]}) as scripted:
         scripted.answer("DescribeLogDirs", log_dirs)
-        scripted.brokers[2].answer("DescribeLogDirs", lambda request, version: SILENCE)
+        for api in ("DescribeLogDirs", "Metadata"):
+            scripted.brokers[2].answer(api, lambda request, version: SILENCE)
         found = checked(scripted, "full-log-dirs", "missing-brokers", timeout_s=2.0)
     sentences = {(one.check, one.subject): one.sentence for one in found if one.serious}
     assert "did not answer in time" in sentences["full-log-dirs", "broker 2"]
@@ -94,7 +95,8 @@ def test_during_an_election_the_quorum_request_is_repeated() -> None:
         assert scripted.brokers[1].count("DescribeQuorum") == 2
 
 
-def test_a_controller_without_an_answer_is_reported() -> None:
+def test_a_controller_without_an_answer_is_reported(monkeypatch) -> None:
+    monkeypatch.setattr("logctl.admin.nodes.health._CONCLUSIVE_S", 0.0)
     with ScriptedCluster(1) as scripted:
         scripted.answer("DescribeQuorum", lambda request, version: SILENCE)
         [found] = checked(scripted, "controller", timeout_s=1.0)
