@@ -10,6 +10,8 @@ from logctl.admin.plugins import ViewEntry, plugins
 VIEWS: Final[Mapping[str, ViewEntry]] = {
     "overview": ViewEntry("overview", ("ov",), "Health, traffic, lag, brokers, busiest topics and last changes."),
     "causes": ViewEntry("causes", (), "Root causes of cluster faults, with effects and fixes."),
+    "muted": ViewEntry("muted_causes", (), "Causes that are muted on this machine."),
+    "ended": ViewEntry("ended_causes", (), "Incidents that have ended in the last 30 minutes."),
     "topics": ViewEntry("topics", ("t",), "Topics with sizes, rates, retention, consumer groups and faults."),
     "partitions": ViewEntry(
         "partitions",
@@ -67,7 +69,7 @@ class NumberedTab(NamedTuple):
 
 
 TABS: Final = (
-    NumberedTab("Overview", "overview", ("causes",)),
+    NumberedTab("Overview", "overview", ("causes", "muted", "ended")),
     NumberedTab("Topics", "topics", ("partitions", "messages", "configs", "readers", "topic-acls")),
     NumberedTab("Groups", "groups", ("lag", "members")),
     NumberedTab("Brokers", "brokers", ("logdirs",)),

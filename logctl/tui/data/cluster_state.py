@@ -44,6 +44,20 @@ def state_of(incident: Item) -> str:
     return RESOLVED if state == RECOVERING and incident["is_note"] else state
 
 
+def is_muted(incident: Item) -> bool:
+    """Return whether a mute covers the incident. Older recordings have no mutes."""
+    return bool(incident.get("muted_until_ms"))
+
+
+def current_incidents(store: ReadingStore) -> list[Item]:
+    """Return the incidents that have not ended and are not muted."""
+    return [row for row in shown_incidents(store) if state_of(row) != RESOLVED and not is_muted(row)]
+
+
+def muted_incidents(store: ReadingStore) -> list[Item]:
+    return [row for row in shown_incidents(store) if state_of(row) == ACTIVE and is_muted(row)]
+
+
 def _silence(store: ReadingStore) -> Item:
     reading = store.reading(HEALTH.name)
     detail = "the dashboard's health check got no response" if reading.error is None else reading.error.message

@@ -9,11 +9,20 @@ from typing import Final
 
 from logctl.admin.listings.text import neutral
 from logctl.tui.control.actions import ONE, Action, Dashboard
-from logctl.tui.data.cluster_state import ACTIVE, RECOVERING, RESOLVED, shown_causes, shown_incidents, state_of
+from logctl.tui.control.muting import mute_actions
+from logctl.tui.data.cluster_state import (
+    ACTIVE,
+    RECOVERING,
+    RESOLVED,
+    current_incidents,
+    is_muted,
+    shown_causes,
+    state_of,
+)
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.store import ReadingStore
-from logctl.tui.view import Detail, ResourceView
+from logctl.tui.view import Detail, Page, ResourceView
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.styled import KEY, Line, wrapped
@@ -51,6 +60,8 @@ def cause_columns(store: ReadingStore) -> list[TableColumn]:
     def remedy(incident: Item) -> str:
         if state_of(incident) == RESOLVED:
             return neutral(_resolution(incident))
+        if is_muted(incident):
+            return f"muted until {time.strftime('%Y-%m-%d %H:%M', time.localtime(incident['muted_until_ms'] / 1000))}"
         return neutral(_checklist(incident, store.is_read_only) or incident.get("progress", ""))
 
     return [
@@ -156,13 +167,16 @@ class CausesView(ResourceView):
         return (HEALTH,)
 
     def items(self) -> Sequence[Item]:
-        return shown_incidents(self.store)
+        return current_incidents(self.store)
+
+    def pages(self) -> Sequence[Page]:
+        return Page("Now", "causes"), Page("Muted", "muted"), Page("Ended", "ended")
 
     def columns(self) -> Sequence[TableColumn]:
         return cause_columns(self.store)
 
     def actions_for(self, item: Item | None) -> Sequence[Action]:
-        return () if item is None else remedy_actions(item)
+        return () if item is None else [*remedy_actions(item), *mute_actions(item)]
 
     def faulty(self, item: Item) -> bool:
         return _role(item) != MUTED
@@ -187,7 +201,7 @@ class CausesView(ResourceView):
         return Detail(item["title"], [part for line in lines for part in wrapped(line, width, indent=2)])
 
     def notice(self) -> str:
-        return "all health checks passed"
+        return "nothing needs attention"
 
     def command(self) -> str:
         return "logctl cluster health"

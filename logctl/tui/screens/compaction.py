@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.topics.listing import LISTED, SIZED, sized
+from logctl.admin.topics.service_topics import is_service_state
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
-from logctl.tui.screens.topics import is_service_state, to_compact
+from logctl.tui.screens.topics import to_compact
 from logctl.tui.view import Detail, ResourceView, field_lines
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, NOT_READ, TableColumn, figure, listed
 from logctl.tui.widgets.styled import Line

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -11,19 +10,20 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.lag.verdict import SEVERITY
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
-from logctl.admin.listings.units import count_text, rate_count_text, rate_text
+from logctl.admin.listings.units import count_text, rate_count_text, rate_text, size_text
 from logctl.admin.topics.listing import SIZED
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, Action, opens_row
+from logctl.tui.control.muting import mute_actions
 from logctl.tui.data.cluster_state import (
     ACTIVE,
     INFO,
     RECOVERING,
-    RESOLVED,
+    current_incidents,
+    muted_incidents,
     plain_cause,
     shown_causes,
-    shown_incidents,
     state_of,
 )
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -126,7 +126,9 @@ class Overview(ResourceView):
             return _EXPLAIN._replace(key="enter|d|y", hint=False), _NEXT_PANEL
         return (
             *(remedy_actions(item) or [_EXPLAIN._replace(name="overview.open", key="enter", hint=False)]),
-            *self.actions,
+            _EXPLAIN,
+            *mute_actions(item),
+            _NEXT_PANEL,
         )
 
     def command(self) -> str:
@@ -145,7 +147,9 @@ class Overview(ResourceView):
             return TablePanel(lambda: self._title(title, source), columns, items, lambda: self._notice(source, empty))
 
         panels = OverviewPanels(
-            TablePanel(self._causes_title, lambda width: self.columns(), self.items, lambda: "checking…", True),
+            TablePanel(
+                self._causes_title, lambda width: self.columns(), self.items, lambda: "checking…", True, self.faulty
+            ),
             self._graphs(),
             table("Brokers", HEALTH, self._broker_columns, self._brokers, "brokers not recorded")._replace(
                 title=self._brokers_title, counts_hidden=True
@@ -183,36 +187,35 @@ class Overview(ResourceView):
         return cause_columns(self.store)
 
     def items(self) -> Sequence[Item]:
-        causes = list(shown_incidents(self.store))
+        causes = current_incidents(self.store)
         if self.store.reading(HEALTH.name).value is None:
             return causes
         if (moves := self.store.fact(HEALTH.name, "moves")) and self.store.reading(HEALTH.name).error is None:
             topics = ", ".join(sorted({move["topic"] for move in moves}))
+            if moved := self.store.fact(HEALTH.name, "moved_bytes"):
+                topics += f": {size_text(moved[0])} of {size_text(moved[1])} copied"
             causes.append(plain_cause("moving", INFO, f"Moving {counted(len(moves), 'partition')}", topics))
-        return causes or [plain_cause("sound", "good", "Nothing needs attention", "the health checks passed")]
+        detail = "type :muted for the muted causes" if muted_incidents(self.store) else "the health checks passed"
+        return causes or [plain_cause("sound", "good", "Nothing needs attention", detail)]
 
     def detail(self, item: Item, width: int) -> None:
         """The panels have rows of several kinds, and no pane."""
 
     def faulty(self, item: Item) -> bool:
-        return item["severity"] not in (INFO, "good") and state_of(item) != RESOLVED
+        return item["severity"] not in (INFO, "good") and state_of(item) == ACTIVE
 
     def _causes_title(self) -> Line:
-        """Counts every row of the list."""
-        counts = Counter(
-            INFO if state_of(row) == ACTIVE and row["severity"] == INFO else state_of(row)
-            for row in self.items()
-            if row["severity"] != "good"
-        )
-        is_partial = any(cause["kind"] == "not-permitted" for cause in shown_causes(self.store))
-        sound = "Cluster sound as far as checked" if is_partial else "Cluster sound"
-        parts = [
-            f"Needs attention  {counts[ACTIVE]:,}" if counts[ACTIVE] else "" if counts[RECOVERING] else sound,
-            f"{counts[RECOVERING]:,} recovering" if counts[RECOVERING] else "",
-            counted(counts[INFO], "note") if counts[INFO] else "",
-            f"{counts[RESOLVED]:,} resolved" if counts[RESOLVED] else "",
-        ]
-        return [(", ".join(filter(None, parts)) if counts else "Health", "")]
+        """Return the number of problems, which notes and recoveries are not, and the number of muted causes."""
+        rows, muted = self.items(), len(muted_incidents(self.store))
+        if problems := sum(map(self.faulty, rows)):
+            title = counted(problems, "problem")
+        elif any(state_of(row) == RECOVERING for row in rows):
+            title = "Recovering"
+        elif any(cause["kind"] == "not-permitted" for cause in shown_causes(self.store)):
+            title = "No problems in the permitted checks"
+        else:
+            title = "No new problems" if muted else "No problems" if rows else "Health"
+        return [(title, ""), (f"  {muted:,} muted" if muted else "", MUTED)]
 
     # -- graphs --------------------------------------------------------------------------------------------------------
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, REMOTE_SIZES, SIZED
+from logctl.admin.topics.service_topics import is_service_state
 from logctl.admin.topics.usage_listing import last_write_text
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
@@ -261,17 +262,6 @@ class Topics(ResourceView):
 
     def command(self) -> str:
         return "logctl topic list"
-
-
-def is_service_state(topic: str) -> bool:
-    """Whether a list folds the topic away with the internal topics. Only names with an underscore in front count,
-    which would fill the top of the list; no records are read for that."""
-    if not topic.startswith("_"):
-        return False
-    from logctl.admin.topics.service_topics import reserved_content
-    from logctl.client.service_records import customary_format
-
-    return bool(reserved_content(topic) or customary_format(topic))
 
 
 VIEW = Topics

@@ -16,8 +16,10 @@ from logctl.tui.data.cluster_state import (
     NO_ANSWER,
     RECOVERING,
     REFUSED_LOGIN,
+    current_incidents,
+    is_muted,
+    muted_incidents,
     shown_causes,
-    shown_incidents,
     state_of,
 )
 from logctl.tui.data.collect import Item, PolledSource
@@ -72,7 +74,7 @@ def header_line(label: ClusterLabel, store: ReadingStore, source: PolledSource, 
 
 
 def _band(store: ReadingStore, waiting_text: str) -> Span:
-    causes = [cause for cause in shown_causes(store) if cause["severity"] != INFO]
+    causes = [cause for cause in shown_causes(store) if cause["severity"] != INFO and not is_muted(cause)]
     verdict = store.fact(HEALTH.name, "verdict")
     if causes and causes[0]["kind"] == NO_ANSWER:
         age_s = store.age_s(HEALTH.name)
@@ -84,12 +86,12 @@ def _band(store: ReadingStore, waiting_text: str) -> Span:
         return waiting_text, MUTED
     if not causes and store.is_overdue(HEALTH, _LATE_INTERVALS):
         return "WAITING for brokers", f"{WARNING} {STRONG} {REVERSED}"
-    if not causes and any(state_of(incident) == RECOVERING for incident in shown_incidents(store)):
+    if not causes and any(state_of(incident) == RECOVERING for incident in current_incidents(store)):
         return "RECOVERING", f"{ACCENT} {STRONG} {REVERSED}"
     if not causes and verdict == "healthy":
         return "HEALTHY", f"{GOOD} {STRONG} {REVERSED}"
     word = "ATTENTION" if verdict == "healthy" else verdict.upper()
-    title = f"  {_BRACKETS.sub('', causes[0]['title'])}" if causes else ""
+    title = f"  {_BRACKETS.sub('', causes[0]['title'])}" if causes else "  (muted)" if muted_incidents(store) else ""
     return word + title, f"{ALERT if verdict == CRITICAL else WARNING} {STRONG} {REVERSED}"
 
 
@@ -101,7 +103,8 @@ def _counts(store: ReadingStore) -> list[str]:
     known = facts.get("broker_figures", ())
     running = sum(broker["state"] == "running" for broker in known)
     brokers = f"{running} of {len(known)} brokers" if running < len(known) else counted(facts["brokers"], "broker")
-    return [brokers, counted(facts["topics"], "topic"), counted(facts["partitions"], "partition")]
+    listed = facts.get("listed", facts)  # as in the list of topics; older recordings count internal topics too
+    return [brokers, counted(listed["topics"], "topic"), counted(listed["partitions"], "partition")]
 
 
 def _job(store: ReadingStore, width: int) -> Line:

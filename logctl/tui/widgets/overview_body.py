@@ -25,13 +25,15 @@ _TITLE_MARGIN: Final = 2
 
 class TablePanel(NamedTuple):
     """`columns` receives the width of the table. `notice`: shown without rows. `counts_hidden`: the panel has
-    all rows of its kind, and names how many do not fit."""
+    all rows of its kind, and names how many do not fit. `is_urgent`: such a row takes the cursor when it becomes
+    the first row."""
 
     title: Callable[[], Line]
     columns: Callable[[int], Sequence[TableColumn]]
     items: Callable[[], Sequence[Item]]
     notice: Callable[[], str]
     counts_hidden: bool = False
+    is_urgent: Callable[[Item], bool] = lambda item: False
 
 
 class GraphPanel(NamedTuple):
@@ -81,6 +83,15 @@ class _Table(ItemTable):
     def __init__(self, panel: TablePanel, name: str) -> None:
         super().__init__(id=name, classes="titled", has_titles=name != "table")
         self.panel = panel
+        self._urgent_name: str | None = None
+
+    def _follow_cursor(self, *, from_top: bool) -> None:
+        urgent_name = self.shown[0]["name"] if self.shown and self.panel.is_urgent(self.shown[0]) else None
+        if urgent_name not in (None, self._urgent_name):
+            self._placed, from_top = False, True
+            self.scroll_to(y=0, animate=False, force=True, immediate=True)
+        self._urgent_name = urgent_name
+        super()._follow_cursor(from_top=from_top)
 
     def on_resize(self) -> None:
         self.show(self.panel.items(), self.panel.columns(self.size.width))

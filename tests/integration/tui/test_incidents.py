@@ -59,14 +59,25 @@ def test_a_dead_broker_is_the_first_row_and_starts_with_two_keys(three_nodes):
         assert "Broker 2 is down" in lines[0]
         assert "Broker 2 is down (2 of 3 up)" in lines[3]
         assert not [row for row in dash.rows()[1:] if "long." in row["CAUSE"]], "effects have no rows of their own"
+        dash.press("Z")
+        dash.wait_for("1 muted")
+        dash.press(*":muted", "enter")
+        dash.wait_for("muted until")
+        dash.press("Z")
+        dash.wait_for("no current cause is muted")
+        dash.press("1")
+        dash.wait_for("→ start broker 2")
         dash.press("enter")
         dash.wait_for("go ahead")
         dash.press("y")
         dash.wait_for(": done")
         assert three_nodes.pid(2) is not None
         dash.press("enter")
+        dash.press(*":ended", "enter")
         dash.wait_for("Broker 2 was down")
         assert "resolved by: start" in dash.rows()[-1]["REMEDY"]
+        dash.press("1")
+        dash.wait_until_gone("Broker 2 was down")
 
         for node_id in (1, 2, 3):
             os.kill(three_nodes.pid(node_id), signal.SIGKILL)

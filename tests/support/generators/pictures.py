@@ -69,11 +69,10 @@ def main() -> None:
             demo.stage("broker")
             dash.wait_for("is down")
             dash.wait_for("is stalled")
-            _save(dash, "overview", "Needs attention  2")  # the mirror has a finding until it reconnects
+            _save(dash, "overview", "2 problems")  # the mirror has a finding until it reconnects
             dash.press("g", "j", "enter")
             _save(dash, "record", "headers  ")
             dash.press("3")
-            dash.wait_for("falling behind")
             dash.wait_for("Stalled: ")
             dash.press("R")
             _save(dash, "reset", "lag ")

@@ -77,6 +77,8 @@ def header(store, width=120):
     [
         ("healthy", [], " HEALTHY   3 brokers · 42 topics · 5,078 partitions"),
         ("healthy", [NOT_PERMITTED], " HEALTHY "),
+        ("healthy", [STALLED | {"muted_until_ms": 1}], " HEALTHY "),
+        ("degraded", [DOWN | {"muted_until_ms": 1}], " DEGRADED  (muted) "),
         ("healthy", [STALLED], " ATTENTION  Group fraud is stalled "),
         ("degraded", [DOWN, STALLED], " DEGRADED  Broker 2 is down "),
     ],
@@ -116,16 +118,17 @@ def test_the_verdict_is_whole_in_the_narrowest_terminal(store):
     assert width_of(line) == 40
 
 
-def test_the_headline_counts_the_rows_of_its_list(store):
+def test_the_headline_counts_problems_and_leaves_out_muted_and_ended_causes(store):
     overview, note = Overview(store), plain_cause("group-stopped", "info", "Group a has no members", "")
     headlines = []
-    for causes in ([], [note], [DOWN, note]):
+    muted, ended = STALLED | {"muted_until_ms": 1}, DOWN | {"state": "resolved"}
+    for causes in ([ended], [note], [DOWN, muted, note]):
         put_health(store, causes=causes)
         headlines.append((text_of(overview._causes_title()), [row["severity"] for row in overview.items()]))
     assert headlines == [
-        ("Health", ["good"]),
-        ("Cluster sound, 1 note", ["info"]),
-        ("Needs attention  1, 1 note", ["critical", "info"]),
+        ("No problems", ["good"]),
+        ("No problems", ["info"]),
+        ("1 problem  1 muted", ["critical", "info"]),
     ]
 
 
@@ -313,5 +316,30 @@ def test_enter_does_not_start_the_remedy_that_took_the_place_of_another(monkeypa
         assert started == []
         dash.press("enter")
         assert started == ["delete the group"]
+    finally:
+        dash.stop()
+
+
+def test_a_new_worst_cause_takes_the_selection(monkeypatch):
+    def deliver(*causes):
+        store = ReadingStore()
+        put_health(store, "degraded", causes, states=())
+        app.take(store.reading(HEALTH.name))
+
+    monkeypatch.setattr(Collector, "watch", lambda collector, sources: None)
+    app = DashboardApp(None, lambda take: Collector(None, take))
+    deliver(STALLED, NOT_PERMITTED)
+    dash = Dashboard(app, (80, 24))
+    dash.start()
+    try:
+        dash.wait_for("1 problem")
+        dash.press("j")
+        deliver(DOWN, STALLED, NOT_PERMITTED)
+        dash.wait_for("2 problems")
+        assert app.current_row == DOWN
+        dash.press("j")
+        deliver(DOWN, STALLED)
+        dash.wait_until_gone("not permitted")
+        assert app.current_row == STALLED
     finally:
         dash.stop()
