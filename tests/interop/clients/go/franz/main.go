@@ -1,4 +1,5 @@
-// franz-go for tests: `franz registry URL` (registry.go), and `franz share BROKERS GROUP TOPIC` (share.go).
+// franz-go for tests: `franz registry URL` (registry.go), `franz share BROKERS GROUP TOPIC` (share.go), and
+// `franz site BROKERS JOURNAL` (site.go).
 package main
 
 import (
@@ -20,6 +21,8 @@ func must[T any](value T, err error) T {
 func main() {
 	if os.Args[1] == "share" {
 		share(os.Args[2], os.Args[3], os.Args[4])
+	} else if os.Args[1] == "site" {
+		site(os.Args[2], os.Args[3])
 	} else {
 		registry(os.Args[2])
 	}
