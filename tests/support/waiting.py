@@ -15,10 +15,13 @@ def wait_until(
     """Poll until `condition()` is true. After the timeout fail with `what`; a function can describe the last state."""
     deadline = time.monotonic() + timeout_s
     pause_s = max_pause_s / 10
+    before_cpu_s = time.thread_time()
     while not condition():
         assert time.monotonic() < deadline, f"waited {timeout_s:.0f} s for {what() if callable(what) else what}"
-        time.sleep(pause_s)
-        pause_s = min(pause_s * 1.2, max_pause_s)  # many conditions run a command
+        # Many conditions run a command. Polling gets a tenth of a core, and the awaited processes get the rest.
+        time.sleep(max(pause_s, min(9 * (time.thread_time() - before_cpu_s), 5 * max_pause_s)))
+        pause_s = min(pause_s * 1.2, max_pause_s)
+        before_cpu_s = time.thread_time()
 
 
 def settles(look: Callable[[], Value], wanted: Value, timeout_s: float = 20.0) -> None:
