@@ -118,6 +118,11 @@ class Client:
         return self._traffic.bytes_received
 
     @property
+    def traffic_bytes(self) -> int:
+        """The bytes sent and received."""
+        return self.bytes_sent + self.bytes_received
+
+    @property
     def silent_s(self) -> float:
         """The longest time for which a broker has sent nothing while a response is pending."""
         return max((link.silent_s for link in self._links.values()), default=0.0)

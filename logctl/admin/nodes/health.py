@@ -67,6 +67,7 @@ from logctl.client.link import Address, NotOffered
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, PartitionReassignment
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.idle_backoff import FOR_FIGURES, FOR_SETTINGS
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
 
 if TYPE_CHECKING:
@@ -143,16 +144,17 @@ RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
     **dict.fromkeys(("factors", "throttles", "listeners", "settings"), "DescribeConfigs on the cluster"),
 }
 """Part -> the right that it takes."""
+_SETTINGS_REUSE: Final = 1000
 _REUSED: Final = {
     "log_dirs": ("log_dirs", 150),
-    "factors": ("factors", 1000),
-    "throttles": ("throttles", 1000),
-    "listeners": ("open_listeners has_remote_storage", 1000),
-    "settings": ("differing_settings", 1000),
-    "compaction": ("uncompacted", 1000),
+    "factors": ("factors", _SETTINGS_REUSE),
+    "throttles": ("throttles", _SETTINGS_REUSE),
+    "listeners": ("open_listeners has_remote_storage", _SETTINGS_REUSE),
+    "settings": ("differing_settings", _SETTINGS_REUSE),
+    "compaction": ("uncompacted", _SETTINGS_REUSE),
     "transactions": ("transactions", 150),
     "damage": ("storage_faults", 150),
-    "builds": ("builds controllers_without_build", 1000),
+    "builds": ("builds controllers_without_build", _SETTINGS_REUSE),
 }
 """Part that changes slowly -> its fields, and the multiple of its CPU time for which it is reused."""
 
@@ -221,6 +223,7 @@ def look(
             continue
         limit = deadline if part in ("quorum", "moves", "builds") else of_brokers
         limit = limit.at_most(min(_PATIENCE_S, limit.left_s / 2))
+        before_bytes = cluster.client.traffic_bytes
         try:
             with reuse.reading(part, view.taken_s, factor):
                 view = _ASKS[part](cluster, view, limit)
@@ -228,6 +231,10 @@ def look(
             unseen[part] = error
             if unanswered(error) and limit.timeout_s < _CONCLUSIVE_S:
                 view = view._replace(rushed=view.rushed | {part})
+        else:
+            read_bytes = cluster.client.traffic_bytes - before_bytes
+            budget = FOR_SETTINGS if factor == _SETTINGS_REUSE else FOR_FIGURES
+            reuse.keep_if_idle(part, view.taken_s, _idle_state(part, view), read_bytes, budget)
     view = view._replace(unseen=unseen)
     if "moves" in wanted and "moves" not in unseen:
         with suppress(LogctlError):
@@ -271,6 +278,13 @@ def _with_throttle_owner(
     if view.silent:
         return view
     return view._replace(throttles=replication_throttles(cluster, view.throttles.topics, deadline))  # may be gone now
+
+
+def _idle_state(part: str, view: ClusterView) -> object:
+    """Return what must stay equal for a part to count as idle; None for a part that is read in every round."""
+    if part == "log_dirs":  # other programs change a volume's free space all the time
+        return [entry._replace(usable_bytes=None) for entries in view.log_dirs.values() for entry in entries]
+    return [getattr(view, field) for field in _REUSED[part][0].split()] if part in _REUSED else None
 
 
 def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:

@@ -49,7 +49,7 @@ class ProduceMeter:
         """The rates since the last look; unknown after the first. Raises when no leader answers."""
         is_small = len(self._ends) <= self._busiest
         whole = is_small or self._whole_looks < 2 or self._clock() - self._whole_s >= _WHOLE_EVERY_S
-        if whole:
+        if whole or len(cluster.leaders) < len(self._ends):  # the last look may have used another session
             cluster.refresh(deadline, None)
         led = [place for place, leader in cluster.leaders.items() if leader.node_id >= 0]
         asked = led if whole else self._growing()

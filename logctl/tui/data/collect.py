@@ -2,14 +2,13 @@
 
 Theory of operation
 -------------------
-A `PolledSource` says what is read and how often. Each watched source has a worker thread with a connection of its own,
-so that a broker that does not answer delays no other source. A worker delivers a `Reading`, which nothing changes
-later. A read that failed delivers the last value again with the error and the old time, so that rows stay and their age
-shows.
+A `PolledSource` says what is read and how often. Each watched source has a worker thread, which borrows a session from
+the pool for each read. A worker delivers a `Reading`, which nothing changes later. A read that failed delivers the last
+value again with the error and the old time, so that rows stay and their age shows.
 
 The next read begins one interval after the last one ended, and later where a read takes more than half of its interval:
-a slow cluster is not loaded further. After failures the pause doubles up to ten seconds. Sources that no screen
-watches send nothing. Connections of sources that are no longer watched are kept for the next ones.
+a slow cluster is not loaded further. After failures the pause doubles up to ten seconds. A source whose `state` stays
+the same is read less often (`IdleBackoff`). Sources that no screen watches send nothing.
 
 A source that is `of_window` reads about the items in the window only, and reads again soon after others have come into
 it.
@@ -20,12 +19,13 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack
 from functools import cached_property
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.common.errors import LogctlError, unexpected
+from logctl.common.idle_backoff import IdleBackoff
+from logctl.tui.data.session_pool import Connect, SessionPool
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -35,6 +35,7 @@ Item = Mapping[str, Any]
 _FAILURE_PAUSE_MAX_S: Final = 10.0
 _WINDOW_PAUSE_S: Final = 0.2
 """The least time between two reads about the window, while the operator scrolls."""
+_SESSION_PATIENCE_S: Final = 2.0
 _END_TIMEOUT_S: Final = 1.0
 _NOTHING: Final[Mapping[str, Any]] = MappingProxyType({})
 
@@ -61,19 +62,21 @@ Read = Callable[["Session", Sequence[str]], ReadItems]
 
 class PolledSource(NamedTuple):
     """What is read, and how often. `of_window`: only about the items in the window. `diagnose`: gives the cause of
-    a failed read."""
+    a failed read. `state`: gives a value that stays equal while the source is idle."""
 
     name: str
     interval_s: float
     read: Read
     of_window: bool = False
     diagnose: Callable[[Session, LogctlError], Item] | None = None
+    state: Callable[[ReadItems], object] | None = None
 
 
 class Reading(NamedTuple):
     """The newest state of a source. `read_s`: when the value was read, in seconds since 1970; None before the first
     value. `error`: why the newest read failed. `took_s` and `requests`: what the read cost.
-    `failed_s`: when a recorded read failed. `cause`: of the error, where the source has a diagnosis."""
+    `failed_s`: when a recorded read failed. `cause`: of the error, where the source has a diagnosis.
+    `idle_pause_s`: the least time until the next read, because nothing has changed."""
 
     source: str
     value: ReadItems | None = None
@@ -83,9 +86,7 @@ class Reading(NamedTuple):
     requests: int = 0
     failed_s: float | None = None
     cause: Item | None = None
-
-
-Connect = Callable[[], AbstractContextManager["Session"]]
+    idle_pause_s: float = 0.0
 
 
 class Collector:
@@ -97,12 +98,9 @@ class Collector:
         self.frozen = False
         """Read only when `read_now` is called."""
         self._visible: Sequence[str] = ()
-        self._connect = connect
+        self.sessions = SessionPool(connect)
         self._deliver = deliver
         self._workers: dict[str, _Worker] = {}
-        self._idle: list[_Connection] = []
-        self._closed = False
-        self._lock = threading.Lock()
 
     @property
     def visible(self) -> Sequence[str]:
@@ -156,49 +154,21 @@ class Collector:
         end_s = time.monotonic() + _END_TIMEOUT_S
         for worker in workers:
             worker.join(max(0.0, end_s - time.monotonic()))
-        with self._lock:
-            self._closed = True
-            idle, self._idle = self._idle, []
-        for connection in idle:
-            connection.close()
+        self.sessions.close()
 
-    def pause_s(self, source: PolledSource, took_s: float, failures: int) -> float | None:
+    def pause_s(self, source: PolledSource, reading: Reading, failures: int) -> float | None:
         """How long to wait after a read; None: until `read_now`."""
         if self.frozen:
             return None
-        interval_s = max(source.interval_s * self.pace, 2 * took_s)
+        interval_s = max(max(source.interval_s, reading.idle_pause_s) * self.pace, 2 * reading.took_s)
         return min(interval_s * float(2**failures), max(interval_s, _FAILURE_PAUSE_MAX_S))
 
     # For the workers.
-
-    def take_connection(self) -> _Connection:
-        with self._lock:
-            if self._idle:
-                return self._idle.pop()
-        return _Connection(self._connect())
-
-    def return_connection(self, connection: _Connection) -> None:
-        with self._lock:
-            if not self._closed:
-                self._idle.append(connection)
-                return
-        connection.close()
 
     def deliver(self, worker: _Worker, reading: Reading) -> None:
         """Pass a reading on while its source is watched."""
         if self._workers.get(worker.source.name) is worker:
             self._deliver(reading)
-
-
-class _Connection:
-    """A session that is kept open between reads."""
-
-    def __init__(self, opening: AbstractContextManager[Session]) -> None:
-        self._stack = ExitStack()
-        self.session = self._stack.enter_context(opening)
-
-    def close(self) -> None:
-        self._stack.close()
 
 
 class _Worker:
@@ -211,6 +181,7 @@ class _Worker:
         self._stopped = False
         self._session: Session | None = None
         self._newest = Reading(source.name)
+        self._backoff = IdleBackoff()
         self.failures = 0
         self._thread = threading.Thread(target=self._work, name=f"read {source.name}", daemon=True)
 
@@ -224,41 +195,41 @@ class _Worker:
         self.due.set()
 
     def _work(self) -> None:
-        connection: _Connection | None = None
+        is_awaited = True  # the operator waits for the first read, and for each read that was asked for
         while not self._stopped:
             self.due.clear()
+            if is_awaited:
+                self._backoff = IdleBackoff()
             began_s = time.monotonic()
             try:
-                connection = connection or self._collector.take_connection()
-                self._read(connection.session)
+                with self._collector.sessions.borrow(0.0 if is_awaited else _SESSION_PATIENCE_S) as session:
+                    began_s = time.monotonic()
+                    self._read(session)
                 self.failures = 0
             except Exception as error:  # the screen shows it, and the other sources go on
                 self._failed(error)
-                if connection is not None:
-                    connection.close()  # it may be half open
-                    connection = None
-            took_s = time.monotonic() - began_s
-            self._newest = self._newest._replace(took_s=took_s)
+            self._newest = self._newest._replace(took_s=time.monotonic() - began_s)
             self._collector.deliver(self, self._newest)
             if self.source.of_window:
                 time.sleep(_WINDOW_PAUSE_S)
-            self.due.wait(self._collector.pause_s(self.source, took_s, self.failures))
-        if connection is not None:
-            self._collector.return_connection(connection)
+            is_awaited = self.due.wait(self._collector.pause_s(self.source, self._newest, self.failures))
 
     def join(self, timeout_s: float) -> None:
         """Wait for the end of the thread after `stop`."""
         self._thread.join(timeout_s)
 
     def _read(self, session: Session) -> None:
-        session = self._session = session.renewed()
+        self._session = session
         if self._stopped:
             return
-        before = session.cluster.client.requests_sent
+        client = session.cluster.client
+        requests_before, bytes_before = client.requests_sent, client.traffic_bytes
         value = self.source.read(session, self._collector.visible)
-        requests = session.cluster.client.requests_sent - before
         _ = value.by_name  # made here and not in the thread of the screen
-        self._newest = Reading(self.source.name, value, time.time(), requests=requests)
+        state = self.source.state(value) if self.source.state and not value.errors else None
+        pause_s = self._backoff.pause_s(state, client.traffic_bytes - bytes_before, time.monotonic())
+        requests = client.requests_sent - requests_before
+        self._newest = Reading(self.source.name, value, time.time(), requests=requests, idle_pause_s=pause_s)
 
     def _failed(self, error: Exception) -> None:
         self.failures += 1
@@ -266,4 +237,4 @@ class _Worker:
             error = unexpected(error)
         diagnose, session = self.source.diagnose, self._session
         cause = diagnose(session, error) if diagnose is not None and session is not None else None
-        self._newest = self._newest._replace(error=error, cause=cause)
+        self._newest = self._newest._replace(error=error, cause=cause, idle_pause_s=0.0)

@@ -35,6 +35,11 @@ def reasons(failures: Mapping[str, LogctlError]) -> dict[str, str]:
     return {name: error.message for name, error in failures.items()}
 
 
+def all_items(value: ReadItems) -> object:
+    """Return the state of a source that is idle while its items stay equal."""
+    return value.items
+
+
 def poller(read: str, **arguments: Any) -> Poll:
     """The function that reads each round of a registered read: 'topic size'."""
     from logctl.admin.catalogue.read_registry import find_read
@@ -171,6 +176,14 @@ def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
     return ReadItems(sorted(groups, key=lambda group: group["name"]), reasons(view.errors))
 
 
+def _lag_state(value: ReadItems) -> object:
+    """Return the groups without their ages, which grow in an idle cluster too."""
+    return [
+        (group["name"], group["state"], group["total_lag"], [row["committed"] for row in group["partitions"]])
+        for group in value.items
+    ]
+
+
 def _worst_partitions(partitions: Sequence[Item]) -> list[Item]:
     from logctl.admin.groups.lag.verdict import SEVERITY
 
@@ -187,6 +200,10 @@ def _produce_rate(session: Session, visible: Sequence[str]) -> ReadItems:
     return ReadItems(items, facts=facts)
 
 
+def _produce_state(value: ReadItems) -> object:
+    return value.items if value.facts["records_per_s"] == 0 else None
+
+
 def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.changes.history import read_history
     from logctl.admin.changes.journal import Journal
@@ -197,12 +214,12 @@ def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
     return ReadItems([dict(listed(record)) for record in reversed(records[-_CHANGES_KEPT:])])
 
 
-TOPICS: Final = PolledSource("topics", 2.0, _topics)
+TOPICS: Final = PolledSource("topics", 2.0, _topics, state=all_items)
 HEALTH: Final = PolledSource("health", 5.0, _health, diagnose=_diagnose_silence)
 """Findings of the health checks; verdict, counts, incidents, faulty topics, moves and byte rates are facts."""
-LAG: Final = PolledSource("lag", 5.0, _lag)
+LAG: Final = PolledSource("lag", 5.0, _lag, state=_lag_state)
 """Groups with their lag and verdict, each with its worst partitions."""
-PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate)
+PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate, state=_produce_state)
 """Records a second by topic; the rate of the cluster is a fact."""
 CHANGES: Final = PolledSource("changes", 10.0, _changes)
 """The newest changes of the shown cluster in the journal of this machine, the last first."""

@@ -73,9 +73,10 @@ class ReadingStore:
 
     def is_overdue(self, source: PolledSource, intervals: float = _OVERDUE_INTERVALS) -> bool:
         """Whether the next reading should have arrived long ago, given how long the last read took."""
-        age_s, took_s = self.age_s(source.name), self.reading(source.name).took_s
-        due_s = max(source.interval_s * self.pace, 1.0, 2 * took_s) + took_s
-        return age_s is not None and not self.is_paused and age_s > intervals * due_s
+        age_s, reading = self.age_s(source.name), self.reading(source.name)
+        due_s = max(source.interval_s * self.pace, 1.0, 2 * reading.took_s) + reading.took_s
+        idle_s = reading.idle_pause_s and reading.idle_pause_s * self.pace
+        return age_s is not None and not self.is_paused and age_s > idle_s + intervals * due_s
 
     def is_stale(self, source: PolledSource) -> bool:
         """Whether the last read failed, or the next is overdue."""

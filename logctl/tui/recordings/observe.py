@@ -36,7 +36,7 @@ def main_sources(every_s: float = EVERY_S) -> list[PolledSource]:
             continue  # it is about one thing, which is to be named
         if not getattr(view, "local", False):
             found |= {source.name: source for source in view.sources()}
-    return [source._replace(interval_s=max(source.interval_s, every_s)) for source in found.values()]
+    return [source._replace(interval_s=max(source.interval_s, every_s), state=None) for source in found.values()]
 
 
 class ClusterObserver:

@@ -284,19 +284,12 @@ class TopicBrowsing:
         self.changed()
 
     def _work(self, operation: _Operation) -> None:
-        connection = None
         try:
-            connection = self._collector.take_connection()
-            session = connection.session.renewed()
-            operation.begin(session)
-            self._show(operation, operation.pages(self._scan(operation, session)))
-            self._collector.return_connection(connection)
-            connection = None
+            with self._collector.sessions.borrow() as session:
+                operation.begin(session)
+                self._show(operation, operation.pages(self._scan(operation, session)))
         except Exception as error:  # the screen shows it
             self._failed(operation, error)
-        finally:
-            if connection is not None:
-                connection.close()  # an answer may still be on its way
 
     def _scan(self, operation: _Operation, session: Session) -> TopicScan:
         cluster, topic_id = session.cluster, self.topic_id

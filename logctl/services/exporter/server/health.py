@@ -17,7 +17,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import unanswered
 from logctl.admin.nodes.health_monitor import HealthReport
-from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.nodes.reuse import NoReuse, Reuse
 from logctl.client.link import NotOffered
 from logctl.client.routing import ClusterBroker, leaderless
 from logctl.common.errors import LogctlError, Unreachable
@@ -67,7 +67,7 @@ class TimedHealth(NamedTuple):
 
 class HealthReader:
     def __init__(self, parts: Collection[str]) -> None:
-        never = Reuse(cpu_clock=lambda: 0.0)  # so that all data of a result has the result's time
+        never = NoReuse()  # so that all data of a result has the result's time
         self._monitor = HealthWithServices(() if HEALTH in parts else _LOG_DIR_CHECKS, HealthThresholds(), never)
         self._reuse = Reuse()
         self._last: TimedHealth | None = None
