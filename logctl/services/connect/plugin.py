@@ -85,6 +85,7 @@ PLUGIN = Plugin(
         incident_titles=("{Subject} is recovering", "{Subject} had failed"),
         target_arguments=("connector", "connectors"),
     ),
+    metrics=".connect.admin.metrics",
     topics=(
         StateTopic(
             role="config",

@@ -21,7 +21,7 @@ _WINDOW: Final = 8
 
 
 class AlertRule(NamedTuple):
-    """`measure` has series on a healthy cluster too; `condition` keeps the series that alert. `waits`: for how many
+    """`measure` selects the series, and `condition` keeps the series that alert. `waits`: for how many
     scrape intervals the condition must hold."""
 
     name: str
@@ -40,7 +40,9 @@ _VOLUME: Final = "The volume of {{ or $labels.log_dir $labels.path }} on node " 
 _MISSING_BROKERS: Final = 'logctl_health_findings{@exporter, check="missing-brokers", severity="warning"}'
 _CERTIFICATE_DAYS: Final = "(logctl_listener_certificate_expiry_timestamp_seconds{@node} - time()) / 86400"
 _CERTIFICATE: Final = "The TLS certificate of listener {{ $labels.listener }} on node " + _NODE
-_WITH_OWN_ALERT: Final = "missing-brokers|under-replicated|at-min-isr|full-log-dirs|lagging-quorum|quorum-voters"
+_WITH_OWN_ALERT: Final = (
+    "missing-brokers|under-replicated|at-min-isr|full-log-dirs|lagging-quorum|quorum-voters|unread-records"
+)
 """The health checks whose warnings another rule reports."""
 _UNLESS_NODE_DOWN: Final = "unless on (cluster) up{@node} == 0"
 
@@ -69,11 +71,11 @@ def _failing(api: str) -> AlertRule:
     )  # fmt: skip
 
 
-def _of_verdict(name: str, word: str, summary: str) -> AlertRule:
+def _of_verdict(name: str, word: str, summary: str, waits: int = LONG) -> AlertRule:
     """Any verdict counts in the measure, so that a healthy group has a series."""
     verdicts = "max by (@cluster, consumergroup, verdict) (logctl_consumergroup_verdict{@exporter})"
     condition = f'and on (cluster, consumergroup, verdict) logctl_consumergroup_verdict{{@exporter, verdict="{word}"}}'
-    return AlertRule(name, "warning", LONG, verdicts, condition, summary, _GROUP_LAG)
+    return AlertRule(name, "warning", waits, verdicts, condition, summary, _GROUP_LAG)
 
 
 _GROUP_LAG: Final = "logctl group lag CLUSTER -- <consumergroup>"
@@ -137,13 +139,28 @@ _ALERTS: Final = (
         "logctl tier status CLUSTER",
     ),
     # The unread records of an abandoned group age for ever, so a group without members counts only while its lag grows.
+    # Old records alone are no fault: the verdict is ok during a replay, and when last month's events are loaded.
     AlertRule(
         "ConsumerLag", "warning", LONG,
         "max by (@cluster, consumergroup) (logctl_consumergroup_lag_seconds{@exporter})",
         "> 300 and on (cluster, consumergroup) "
-        "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0)",
+        "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0) "
+        'unless on (cluster, consumergroup) logctl_consumergroup_verdict{@exporter, verdict="ok"}',
         "Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind",
         _GROUP_LAG,
+    ),
+    _of_verdict("ConsumerGroupStalled", "stalled", f"Consumer group {_GROUP} is stalled", SHORT),
+    AlertRule(
+        "UnreadRecordsExpiring", "warning", SHORT,
+        "min by (@cluster, consumergroup, topic) (logctl_consumergroup_expiry_seconds{@exporter})", ">= 0",
+        "Retention may delete records of topic {{ $labels.topic }} before consumer group " + _GROUP + " reads them",
+    ),
+    # A running consumer soon resets its offset, which ends the series. The alert stays long enough to be sent.
+    AlertRule(
+        "UnreadRecordsLost", "warning", SHORT,
+        "max by (@cluster, consumergroup, topic) "
+        "(max_over_time(logctl_consumergroup_lost_records{@exporter}[@window]))", "> 0",
+        "Records of topic {{ $labels.topic }} were deleted before consumer group " + _GROUP + " read them", _GROUP_LAG,
     ),
     _of_verdict("ShareWindowFull", "window-full", "A record holds the full window of share group " + _GROUP),
     _of_verdict("ShareGroupRedelivering", "redelivering", f"Share group {_GROUP} gets many records again"),

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from logctl.services.exporter.admin.panels import GrafanaPanel, panel_rows
+from logctl.services.exporter.admin.panels import OPEN_ROWS, GrafanaPanel, panel_rows
 from logctl.services.exporter.admin.prometheus import with_selection
 
 _SOURCE: Final = {"type": "prometheus", "uid": "${datasource}"}
@@ -26,29 +27,43 @@ def dashboard_text() -> str:
         "graphTooltip": 1,
         "refresh": "30s",
         "time": {"from": "now-1h", "to": "now"},
-        "templating": {"list": [source, _cluster_variable()]},
-        "panels": [{"id": number, **panel} for number, panel in enumerate(_laid_out(), 1)],
+        "templating": {"list": [source, *_variables()]},
+        "panels": list(_laid_out()),
     }
     return json.dumps(dashboard, indent=2) + "\n"
 
 
-def _cluster_variable() -> dict[str, Any]:
-    query = with_selection("label_values(up{@any}, cluster)")
-    fields = {"type": "query", "name": "cluster", "label": "Cluster", "datasource": _SOURCE, "query": query}
-    return {**fields, "refresh": 2, "sort": 1}
+def _variables() -> Iterator[dict[str, Any]]:
+    """Yield the choices at the top of the dashboard: one cluster, and any number of its topics and groups."""
+    several = {"multi": True, "includeAll": True, "allValue": ".*", "current": {"text": "All", "value": "$__all"}}
+    choices: tuple[tuple[str, str, dict[str, Any]], ...] = (
+        ("cluster", with_selection("label_values(up{@any}, cluster)"), {}),
+        ("topic", _expanded("label_values(kafka_topic_partitions{@exporter}, topic)"), several),
+        ("group", _expanded("label_values(kafka_consumergroup_members{@exporter}, consumergroup)"), several),
+    )
+    for name, query, selection in choices:
+        fields = {"type": "query", "name": name, "label": name.capitalize(), "datasource": _SOURCE, "query": query}
+        yield {**fields, "refresh": 2, "sort": 1, **selection}
 
 
 def _laid_out() -> Iterator[dict[str, Any]]:
-    top = 0
+    """Yield the rows and panels. Grafana expects the panels of a collapsed row inside the row, and others after it."""
+    top, ids = 0, itertools.count(1)
     for title, panels in panel_rows().items():
-        position = {"x": 0, "y": top, "w": _GRID_WIDTH, "h": 1}
-        yield {"type": "row", "title": title, "collapsed": False, "panels": [], "gridPos": position}
+        row = {"id": next(ids), "type": "row", "title": title, "gridPos": {"x": 0, "y": top, "w": _GRID_WIDTH, "h": 1}}
         top += 1
+        placed = []
         for line in _lines(panels):
             width, height = _GRID_WIDTH // len(line), _HEIGHTS[line[0].kind]
             for column, panel in enumerate(line):
-                yield {**_panel(panel), "gridPos": {"x": column * width, "y": top, "w": width, "h": height}}
+                position = {"x": column * width, "y": top, "w": width, "h": height}
+                placed.append({"id": next(ids), **_panel(panel), "gridPos": position})
             top += height
+        if title in OPEN_ROWS:
+            yield {**row, "collapsed": False, "panels": []}
+            yield from placed
+        else:
+            yield {**row, "collapsed": True, "panels": placed}
 
 
 def _lines(panels: Sequence[GrafanaPanel]) -> list[list[GrafanaPanel]]:
@@ -62,6 +77,7 @@ def _lines(panels: Sequence[GrafanaPanel]) -> list[list[GrafanaPanel]]:
 
 
 def _expanded(query: str) -> str:
+    query = query.replace("@topic", 'topic=~"$topic"').replace("@group", 'consumergroup=~"$group"')
     return with_selection(query.replace("@cluster", "cluster"), 'cluster="$cluster"')
 
 

@@ -66,6 +66,7 @@ IDLE = {
     "e1,e2 logctl_exporter_up": "1",
     'e1,e2 logctl_exporter_errors_total part="sizes"': "3",
     "s logctl_service_ready": "1",
+    's kafka_connect_connector_task_status connector="c", task="0", status="running"': "1",
     's logctl_mirror_lag_seconds mirror="m", topic="t"': "0",
     's logctl_mirror_left_behind mirror="m", kind="topic"': "0",
     's logctl_mirror_stopped_partitions mirror="m", topic="t"': "0",
@@ -119,6 +120,8 @@ def flushes(seconds):
 
 
 DEAD_LETTERS = 'e1,e2 logctl_sharegroup_dead_letter_topic_usable consumergroup="jobs", topic="dlq.jobs"'
+EXPIRING = 'e1,e2 logctl_consumergroup_expiry_seconds consumergroup="old", topic="t"'
+LOST = 'e1,e2 logctl_consumergroup_lost_records consumergroup="old", topic="t"'
 FAULTS = [
     ("NodeDown", {"n2 up": "0"} | READ_ERRORS),
     ("NodeDown", {"n2 up": "0"} | BROKER_MISSING),
@@ -148,6 +151,13 @@ FAULTS = [
     ("TierUploadStalled", {"n1 logctl_tier_backlog_bytes": "2048"}),
     ("ConsumerLag", lagging("billing", "301")),
     ("ConsumerLag", {'e1,e2 kafka_consumergroup_lag_sum consumergroup="old", topic="t"': "40+1"}),
+    ("ConsumerLag", lagging("jobs", "301") | verdict("falling-behind")),
+    ("ConsumerGroupStalled", verdict("stalled")),
+    ("UnreadRecordsExpiring", {EXPIRING: "0"} | warning("unread-records")),
+    ("UnreadRecordsLost", {LOST: "5"}),
+    ("UnreadRecordsLost", {LOST: "_x25 5 stale"}),
+    ("ConnectorFailed", {'s kafka_connect_connector_status connector="c", status="failed"': "1"}),
+    ("ConnectorFailed", {'s kafka_connect_connector_task_status connector="c", task="1", status="failed"': "1"}),
     ("ShareWindowFull", verdict("window-full")),
     ("ShareGroupRedelivering", verdict("redelivering")),
     ("StreamsGroupNotReady", verdict("not-ready")),
@@ -170,7 +180,7 @@ FAULTS = [
 HARMLESS = [
     {},
     WITHOUT_NODES,
-    verdict("ok") | {DEAD_LETTERS: "1"},
+    verdict("ok") | {DEAD_LETTERS: "1"} | lagging("jobs", "9000"),
     APACHE_CONTROLLER | WITHOUT_EXPORTERS,
     NO_CONTROLLER,  # the scraped nodes are cut off, and the exporter reaches an Apache controller
     {"n2 up": "1x28 0 0", f"n2 {CONTROLLER}activecontrollercount": "0x27 1 1 1"},

@@ -22,7 +22,8 @@ from logctl.services.exporter.admin.alerts import alert_rules, expanded
 INTERVAL_S = 2
 PATIENCE_S = 120
 EMPTY_WHILE_HEALTHY = {"Firing alerts", "Health findings"}
-NEED_TLS = ["CertificateExpiring", "CertificateAboutToExpire"]
+NEED_TLS = {"CertificateExpiring", "CertificateAboutToExpire"}
+NEED_A_FAULT = {"UnreadRecordsExpiring", "UnreadRecordsLost", "ConnectorFailed"}
 GAUGES_WITH_RESERVED_SUFFIX = {  # Strimzi's and kafka_exporter's names, to which promtool objects
     "node": ["kafka_server_socket_server_metrics_connection_count"],
     "exporter": ["kafka_consumergroup_current_offset_sum", "kafka_consumergroup_lag_sum"],
@@ -52,18 +53,20 @@ def missing_output(shell, block):
     return unprinted(shell.with_free_ports(block.shown), done.stdout)
 
 
-def panels_without_data(prometheus):
-    panels = json.loads(Path("monitoring/grafana-dashboard.json").read_text())["panels"]
-    return {
-        panel["title"]
-        for panel in panels
-        for target in panel.get("targets", ())
-        if not prometheus.query(target["expr"].replace("$cluster", "three").replace("$__rate_interval", "1m"))
-    }
+def panels_without_data(prometheus, *, only_exporter=False, topic=".*", group=".*"):
+    """With `only_exporter`, of the open rows and as if nothing else were scraped."""
+    text = Path("monitoring/grafana-dashboard.json").read_text()
+    for variable, value in {"cluster": "three", "__rate_interval": "1m", "topic": topic, "group": group}.items():
+        text = text.replace(f"${variable}", value)
+    panels = json.loads(text.replace(r"role=\"node", r"role=\"none") if only_exporter else text)["panels"]
+    if not only_exporter:
+        panels += [panel for row in panels for panel in row.get("panels", ())]
+    targets = ((panel["title"], target) for panel in panels for target in panel.get("targets", ()))
+    return {title for title, target in targets if not prometheus.query(target["expr"])}
 
 
 def alerts_without_data(prometheus):
-    return [alert.name for alert in alert_rules() if not prometheus.query(expanded(alert.measure, INTERVAL_S))]
+    return {alert.name for alert in alert_rules() if not prometheus.query(expanded(alert.measure, INTERVAL_S))}
 
 
 def active_alerts(prometheus):
@@ -83,7 +86,9 @@ def check_queries_have_data(prometheus):
             return alerts_without_data(prometheus), panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY
 
         worker.fetch()
-        settles(without_data, (NEED_TLS, set()), PATIENCE_S)
+        settles(without_data, (NEED_TLS | NEED_A_FAULT, {"Connector tasks"}), PATIENCE_S)
+    assert panels_without_data(prometheus, only_exporter=True, topic="orders", group="billing") <= EMPTY_WHILE_HEALTHY
+    assert {"Topic size", "Members per group"} <= panels_without_data(prometheus, topic="other", group="other")
     logctl("group delete jobs app -y -C three")
 
 
@@ -162,6 +167,9 @@ def test_from_nothing_to_a_firing_alert(shell):
         check_other_local_setups()
         settles(lambda: active_alerts(prometheus), set(), PATIENCE_S)
         assert {rule["health"] for rule in prometheus.api("rules")["groups"][0]["rules"]} == {"ok"}
+
+        logctl("topic trim orders --to-latest -y -C three")
+        wait_until(lambda: "LogctlUnreadRecordsLost" in active_alerts(prometheus), "the loss", PATIENCE_S)
 
         assert missing_output(shell, stop_node) == []
         wait_until(lambda: not missing_output(shell, alert), "the alert", PATIENCE_S)

@@ -185,6 +185,8 @@ def test_strimzi_s_pod_names_differ_and_begin_with_the_cluster(tmp_path):
 
 def test_panels_do_not_overlap_and_select_one_cluster(folder):
     panels = json.loads((folder / "grafana-dashboard.json").read_text())["panels"]
+    panels += [panel for row in panels for panel in row.get("panels", ())]
+    assert len({panel["id"] for panel in panels}) == len(panels)
     cells = [
         cell
         for box in (panel["gridPos"] for panel in panels)
