@@ -72,6 +72,7 @@ nav:
           - reference/contexts.md
           - reference/dashboard.md
           - reference/health.md
+          - reference/lag.md
           - reference/reassignment.md
           - reference/compaction.md
           - reference/playbooks.md

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, read
@@ -12,8 +10,8 @@ from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.groups.lag.alerts import Alerts, FailOn, alerts, worst_first
-from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
+from logctl.admin.groups.lag.alerts import FailOn, alerts
+from logctl.admin.groups.lag.listing import LAG, LaggingGroup
 from logctl.admin.groups.listing import (
     DESCRIBED,
     LISTED,
@@ -33,7 +31,6 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.admin.groups.groups import FoundGroups, GroupSelection
-    from logctl.admin.groups.lag.monitor import LagMonitor
 
 Group = Annotated[str, Argument("The group's name.", "GROUP")]
 Groups = Annotated[
@@ -83,7 +80,7 @@ Times = Annotated[
     bool | None,
     Argument(
         "Fetch each lagging partition's oldest unread record to show its age. "
-        "Default: only if at most 200 partitions have lag.",
+        "Default: for 200 partitions in each sample, or for all with --time-lag.",
         option="--time/--no-time",
     ),
 ]
@@ -102,7 +99,7 @@ Patience = Annotated[
     str | None,
     Argument(
         "How long an offset may stand still before it is stalled, or a transaction stay open before it blocks. "
-        "Default: two of the group's commit intervals, and 90s until these are known.",
+        "Default: 90s or two of the group's commit intervals; 30s if the consumer reads its other partitions.",
         "DURATION",
     ),
 ]
@@ -217,23 +214,27 @@ def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tupl
 
 class GroupLagFacts(TypedDict):
     group: str
-    records: Annotated[int | None, "total lag of the group; null if no partition's lag is known"]
-    time_ms: Annotated[int | None, "age of the oldest unread record; null if it was not fetched"]
+    records: Annotated[int | None, "total lag of the group; null if the lag of a partition with records is unknown"]
+    records_at_least: Annotated[int, "the sum of the known lags"]
+    time_ms: Annotated[int | None, "age of the oldest unread record; null if it is unknown in any partition"]
     unknown: Annotated[int, "number of partitions whose lag is unknown and left out of the total lag"]
     members: int
     topics: Annotated[list[str], "the topics in which the group has an offset or an assignment"]
     verdict: Annotated[str | None, "as in `group lag`, from a single sample, so never stalled; null: unknown"]
+    progress: Annotated[str | None, "as in `group lag`, such as never-committed or between-runs"]
 
 
 def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
     return {
         "group": row["name"],
-        "records": row["total_lag"],
-        "time_ms": row["time_lag_ms"],
+        "records": None if row["total_lag_is_minimum"] else row["total_lag"],
+        "records_at_least": row["total_lag"] or 0,
+        "time_ms": None if row["total_lag_is_minimum"] else row["time_lag_ms"],
         "unknown": row["unknown_count"],
         "members": row["member_count"],
         "topics": sorted({partition["topic"] for partition in row["partitions"]}),
         "verdict": row["diagnosis"],
+        "progress": row["progress"],
     }
 
 
@@ -263,10 +264,10 @@ def lag(
     """Show the lag of groups in records and in time, and whether the groups keep up.
 
     Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
-    Records after an open transaction are counted separately. A partition without a committed offset shows '-' and is
-    left out of the total, unless a streams group has begun to read the topic, or a stopped share group is set to start
-    at the earliest offset. Rates, the time to catch up, and verdicts such as 'stalled' need several samples: use --for
-    or --watch. Replaces kafka-consumer-groups --describe.
+    Records after an open transaction are counted separately. A partition without a committed offset shows '-', and the
+    total is then a minimum, marked with '+'. Rates, the time to catch up, and verdicts such as 'stalled' need several
+    samples: a table on a terminal waits up to 12 seconds for them, and --for and --watch take more. Replaces
+    kafka-consumer-groups --describe.
 
     For a share group, COMMITTED is the start offset and the lag counts unfinished records. logctl nodes also report how
     many are waiting, in flight and redelivered, and the record at the front of the window. The lag includes aborted
@@ -274,82 +275,28 @@ def lag(
     the time lag may be a minimum there.
 
     With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
-    part of the cluster did not respond, and 7 if no broker responded. Brokers omit the groups and topics that the user
-    may not describe, so lag in those never causes exit code 1: give a monitoring user `describe` on both. With
-    --patience, or --fail-on 'stalled' or milder, sampling goes on, also beyond --for, until each lagging partition has
-    moved or stalled; with 'blocked' or milder, also until each open transaction has ended or blocks the group.
+    part of the cluster did not respond or --time-lag lacks an age, and 7 if no broker responded. Brokers omit the
+    groups and topics that the user may not describe, so give a monitoring user `describe` on both. With --patience or
+    --fail-on, sampling goes on, also beyond --for, until the verdicts that decide the exit code are known.
     """
-    from logctl.admin.groups.lag.monitor import LagMonitor
-    from logctl.admin.groups.lag.sampling import sample_for, sample_until_judged
+    from logctl.admin.causes.mutes import batch_jobs
+    from logctl.admin.groups.lag.report import lag_poller
 
     limits = alerts(lag, time_lag, fail_on)
-    patience_s = None if patience is None else parse_duration_s(patience)
-    monitor = LagMonitor(_selection(groups, named, state, kind), patience_s, topics=topic or None)
-    span_s = None if window is None else parse_duration_s(window)
-
-    def look(now: Session) -> View:
-        if topic and not monitor.looks:
-            _check_topics(now, topic)
-        if span_s is not None and not monitor.looks:
-            found = sample_for(now, monitor, span_s, time)
-        else:
-            with _no_collector():
-                found = monitor.look(now.cluster, now.deadline, time)
-        if not now.watched and (limits.needs_samples or patience is not None):
-            found = sample_until_judged(now, monitor, found, limits, time)
-        if monitor.looks == 1 and not now.watched and _has_lagging_member(found):
-            now.front_end.note("one sample cannot tell a slow consumer from a stalled one: add --for 90s, or --watch")
-        view = _lag_view(found, monitor, limits, summary, now.watched)
-        return view._replace(empty=f"no listed group reads {' or '.join(topic)}") if topic else view
-
-    return look
-
-
-def _has_lagging_member(lags: FoundGroups) -> bool:
-    return any(row.member and row.lag for lag in lags.groups for row in lag.partitions)
-
-
-def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
-    """Raises for a topic that does not exist or may not be described, which would seem to have no readers. For the same
-    reason, says when groups are hidden from the user."""
-    from logctl.admin.groups.topic_usage import hidden_groups
-    from logctl.admin.topics.topics import TopicSelection, list_topics
-    from logctl.common.patterns import is_pattern
-
-    if pattern := next(filter(is_pattern, topics), None):
-        raise UsageError(
-            f"--topic {pattern}: a topic's name was expected, not a pattern", "repeat --topic for each topic"
-        )
-    for error in list_topics(session.cluster, TopicSelection(topics), session.deadline).failures.values():
-        raise error
-    for error in hidden_groups(session.cluster, session.deadline).values():
-        session.front_end.note(f"{error.message}: {error.hint}")
-
-
-def _lag_view(found: FoundGroups, monitor: LagMonitor, limits: Alerts, summary: bool, watched: bool) -> View:
-    items: Iterable[LaggingGroup] = items_of(found, monitor, int(time.time() * 1000), summary)
-    failed = False
-    if summary or limits.wanted or watched:
-        items = sorted(filter(limits.holds, items), key=worst_first)
-        failed = limits.fails(items)
-    view = LAG.view(items, found.failures, cluster_id=found.cluster_id)
-    view = view._replace(outcome="failed" if failed else "ok")
-    return view._replace(columns=SUMMARY, nested=None) if summary else view
-
-
-@contextmanager
-def _no_collector() -> Iterator[None]:
-    """A hundred thousand rows are made in one go, and none of them is garbage: looking for it would take a third of the
-    time. The collector is the whole process's, so the dashboard's threads leave it alone."""
-    import gc
-    import threading
-
-    if threading.current_thread() is threading.main_thread():
-        gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
+    if time_lag is not None and time is False:
+        raise UsageError("--time-lag needs the ages that --no-time leaves out", "leave out --no-time")
+    patience_s, span_s = (None if text is None else parse_duration_s(text) for text in (patience, window))
+    selection, times = _selection(groups, named, state, kind), time if time_lag is None else True
+    return lag_poller(
+        selection,
+        topic,
+        limits,
+        summary=summary,
+        times=times,
+        span_s=span_s,
+        patience_s=patience_s,
+        batch_jobs=batch_jobs,
+    )
 
 
 @read(PEEKED, example="billing -n 3")

@@ -66,14 +66,12 @@ class RetentionRules(NamedTuple):
 
 
 class Backlog(NamedTuple):
-    """The partitions on which a group does not keep up. `consuming`: the group commits on some partition.
-    `rebalancing`: the group has members, and their assignment is changing."""
+    """The partitions on which a group does not keep up. `quota`: names the quota that holds the group back."""
 
     group: str
     members: int
     partitions: tuple[tuple[PartitionLag, LagVerdict], ...]
-    consuming: bool = False
-    rebalancing: bool = False
+    quota: str | None = None
 
 
 class ProducerQuota(NamedTuple):

@@ -5,19 +5,21 @@ A share group is never offered a reset: that would deliver the finished records 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.emergency_limits import restoring_remedies
-from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
+from logctl.admin.causes.evidence import Backlog, Evidence
+from logctl.admin.causes.expiry import expiry_threats
 from logctl.admin.causes.group_setup import setup_causes
 from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, positional, read_remedy
-from logctl.admin.causes.settings import duration_setting, size_setting
+from logctl.admin.causes.settings import duration_setting
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
-from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS
+from logctl.admin.groups.lag.verdict import MAX_POLL_S
+from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS, STALL_ADVICE
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
-from logctl.admin.listings.units import duration_text, rate_count_text, size_text
+from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
 
@@ -28,9 +30,13 @@ if TYPE_CHECKING:
     Judged = tuple[PartitionLag, LagVerdict]
 
 _HOUR_MS: Final = 3_600_000
-_COMMIT_INTERVALS_MS: Final = 10_000
 _SHOWN_GROUPS: Final = 5
 _SHOWN_PARTITIONS: Final = 5
+_STALL_TITLES: Final[Mapping[str | None, str]] = {
+    "never-committed": "is stalled before its first commit",
+    "restarting": "is stalled and keeps restarting",
+    "rebalancing": "keeps rebalancing",
+}
 _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
     "group-window-full": "have a full window",
@@ -53,15 +59,17 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
     for whole in evidence.backlogs:
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
-        standing = _full_window(evidence, backlog) or _stalled(evidence, backlog)
-        standing = standing or (None if losing else _stopped(evidence, backlog))
-        slow = None if standing or losing else _slow(backlog)
-        for found in filter(None, (standing, losing, slow, _redelivering(backlog), _unsubscribed(whole))):
+        standing = _full_window(evidence, backlog) or _throttled(backlog) or _stalled(evidence, backlog)
+        if not (standing or losing):
+            standing = _stopped(evidence, backlog) or _slow(backlog) or _suspected(evidence, backlog)
+        for found in filter(None, (standing, losing, _redelivering(backlog), _unsubscribed(whole))):
             for amend in hooks(lambda plugin: plugin.amend_group_cause):
                 amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
     for causes in by_kind.values():
         causes.sort(key=lambda found: LEVELS.index(found["severity"]))
+        yield from (muted for muted in causes if muted["name"] in evidence.mutes)
+        causes[:] = [unmuted for unmuted in causes if unmuted["name"] not in evidence.mutes]
         shown = len(causes) if len(causes) <= _SHOWN_GROUPS + 1 else _SHOWN_GROUPS
         yield from causes[:shown]
         if causes[shown:]:
@@ -77,6 +85,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         f"{len(causes):,} more groups {_PLURAL_TITLES[kind]}",
         listed(found["subject"].removeprefix("group ") for found in causes),
         remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
+        extent=len(causes),
     )
 
 
@@ -84,33 +93,65 @@ def _merged(causes: Sequence[Cause]) -> Cause:
 
 
 def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
-    """Before the samples suffice for a verdict, an overdue commit or an old unread record raises a suspicion."""
-    readable = [judged for judged in backlog.partitions if not judged[0].lost]
-    certain = [judged for judged in readable if _is_stuck(backlog, judged[1]) and not _is_new(evidence, judged[0])]
-    stuck = certain or [judged for judged in readable if _is_suspect(evidence, *judged)]
+    """Return the cause for stalled partitions. A skip is offered only where the record is the likely fault: the
+    consumer reads other partitions, restarts at this record, or has taken longer than a poll may."""
+    stuck = [judged for judged in backlog.partitions if judged[1].word == "stalled"]
     if not stuck:
         return None
     entry, verdict = _oldest(stuck)
-    more = f" and {len(stuck) - 1:,} more" if len(stuck) > 1 else ""
-    hint = "check the consumer's log for an error at the committed offset"
-    if not certain:
-        hint = "the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict"
-    if backlog.members and not entry.is_shared:
-        hint += (
-            "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
-            "--remove-members`; the removed members then rejoin, which rewinds those that have read past their commit"
+    hint = STALL_ADVICE.get(verdict.progress, "check the consumer's log for an error at the committed offset")
+    if verdict.progress == "stuck-consumer":
+        hint += "; the consumer commits in none of its partitions, so it may also hang or have stopped polling"
+    remedies = _record_remedies(backlog, entry)
+    is_at_fault = verdict.progress in ("stuck-partition", "restarting") or verdict.still_s >= MAX_POLL_S
+    if verdict.progress in STALL_ADVICE:
+        remedies = [read_remedy("show the group's members", ["group", "members", *positional(backlog.group)])]
+    elif is_at_fault and entry.oldest_offset is not None and not entry.is_shared:
+        remedies.append(
+            _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
         )
+        if backlog.members:
+            hint += (
+                "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
+                "--remove-members`; the removed members then rejoin, which rewinds those that have read past "
+                "their commit"
+            )
     return cause(
         "group-stalled",
-        "warning" if certain else "info",
+        "warning",
         f"group {backlog.group}",
-        f"Group {backlog.group} {'is' if certain else 'may be'} stalled",
-        f"at {_name(entry)} offset {_next_offset(entry):,}{more}, {_unread_text(evidence, stuck)}",
+        f"Group {backlog.group} {_STALL_TITLES.get(verdict.progress, 'is stalled')}",
+        _position_text(evidence, stuck),
         hint=hint,
         effects=_partition_effects(stuck),
-        remedies=_record_remedies(backlog, entry),
-        since_ms=evidence.now_ms - round(verdict.still_s * 1000) if verdict.commit_interval_s else None,
+        remedies=remedies,
+        since_ms=evidence.now_ms - round(verdict.still_s * 1000),
     )
+
+
+def _suspected(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """Return a note on the partitions whose commit is overdue, before the samples suffice for a verdict."""
+    overdue = [judged for judged in backlog.partitions if judged[1].progress == "overdue"]
+    if not overdue:
+        return None
+    return cause(
+        "group-stalled",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} may be stalled",
+        _position_text(evidence, overdue),
+        hint="the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict",
+        effects=_partition_effects(overdue),
+        remedies=_record_remedies(backlog, _oldest(overdue)[0]),
+    )
+
+
+def _position_text(evidence: Evidence, stuck: Sequence[Judged]) -> str:
+    entry, verdict = _oldest(stuck)
+    more = f" and {len(stuck) - 1:,} more" if len(stuck) > 1 else ""
+    if entry.committed is None:
+        return f"in {_name(entry)}{more}, {verdict.reason}"
+    return f"at {_name(entry)} offset {_next_offset(entry):,}{more}, {_unread_text(evidence, stuck)}"
 
 
 def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
@@ -133,15 +174,6 @@ def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
     )
 
 
-def _is_stuck(backlog: Backlog, verdict: LagVerdict) -> bool:
-    """A partition without a member counts if consumers that are no members commit, or if a rebalance does not end."""
-    if verdict.word != "stopped":
-        return verdict.word == "stalled" and bool(backlog.members or backlog.consuming)
-    if backlog.members:
-        return backlog.rebalancing and verdict.still_s * 1000 >= _COMMIT_INTERVALS_MS
-    return backlog.consuming
-
-
 def _position(entry: PartitionLag) -> int:
     """Return the committed offset, or the first offset of a partition without a commit."""
     return (entry.start or 0) if entry.committed is None else entry.committed
@@ -152,31 +184,21 @@ def _next_offset(entry: PartitionLag) -> int:
     return _position(entry) if entry.oldest_offset is None or entry.front_until is not None else entry.oldest_offset
 
 
-def _is_new(evidence: Evidence, entry: PartitionLag) -> bool:
-    """The offset may have stood still in front of a transaction marker, until this record arrived."""
-    return entry.oldest_ms is not None and 0 <= evidence.now_ms - entry.oldest_ms < _COMMIT_INTERVALS_MS
-
-
-def _is_suspect(evidence: Evidence, entry: PartitionLag, verdict: LagVerdict) -> bool:
-    is_old = entry.oldest_ms is not None and evidence.now_ms - entry.oldest_ms >= verdict.patience_s * 1000
-    is_unjudged = is_old and verdict.word is None and not verdict.commit_rate
-    return entry.member is not None and (is_unjudged or (verdict.is_overdue and not _is_new(evidence, entry)))
-
-
 def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
     """A group whose topics receive no records may be a finished batch job, and a group that has just
     lost its members may be restarting: neither is a fault."""
     stuck = [judged for judged in backlog.partitions if judged[1].word == "stopped"]
     if backlog.members or not stuck:
         return None
-    is_lasting = any(verdict.still_s * 1000 >= _COMMIT_INTERVALS_MS for _, verdict in stuck)
+    is_written = any(verdict.produce_rate or verdict.progress == "lag-growing" for _, verdict in stuck)
+    is_lasting = any(verdict.is_confirmed for _, verdict in stuck)
     return cause(
         "group-stopped",
-        "warning" if _growth(stuck) and is_lasting else "info",
+        "warning" if is_written and is_lasting else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
         f"no members, {_unread_text(evidence, stuck)}",
-        hint="start the group's consumers; if they fail on the first unread record, skip that record",
+        hint="start the group's consumers; if the group is a job that runs at intervals, mute this cause",
         effects=_partition_effects(stuck),
         remedies=_record_remedies(backlog, _oldest(stuck)[0]),
     )
@@ -206,6 +228,8 @@ def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
 
 
 def _partition_text(entry: PartitionLag) -> str:
+    if entry.lag is None:
+        return "never committed"
     if entry.lost:
         return f"{counted(entry.lost, 'record')} deleted before being read by the group"
     return f"{counted(entry.lag or 0, 'record')} unread from offset {_position(entry):,}"
@@ -215,11 +239,7 @@ def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
     if entry.front_until is not None:
         peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
         return [read_remedy("show the records that may be unfinished", peek)]
-    topic, number, offset = entry.topic, entry.partition, _next_offset(entry)
-    show = _show_record("show the next unread record", topic, number, offset)
-    if entry.oldest_offset is None or entry.is_shared:
-        return [show]
-    return [show, _reset("skip the group's next record", backlog, [f"{topic}:{number}"], to_offset=offset + 1)]
+    return [_show_record("show the next unread record", entry.topic, entry.partition, _next_offset(entry))]
 
 
 def _show_record(label: str, topic: str, number: int, offset: int) -> Remedy:
@@ -241,18 +261,36 @@ def _name(entry: PartitionLag) -> str:
 # -- a group that reads too little -------------------------------------------------------------------------------------
 
 
+def _throttled(backlog: Backlog) -> Cause | None:
+    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind", "stalled")]
+    if not (slow and backlog.quota):
+        return None
+    return cause(
+        "group-falling-behind",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is held back by a quota",
+        f"its members have reached the {backlog.quota}",
+        hint="raise the quota, or give the consumers a client id of their own",
+        effects=_partition_effects(slow),
+        remedies=[read_remedy("list the quotas", ["quota", "list"])],
+    )
+
+
 def _slow(backlog: Backlog) -> Cause | None:
-    slow = [judged for judged in backlog.partitions if judged[1].word == "falling-behind"]
+    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
     if not slow:
         return None
     unread, growth = sum(entry.lag or 0 for entry, _ in slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
+    is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
+    progress = slow[0][1].progress
     return cause(
         "group-falling-behind",
-        "info",
+        "warning" if is_growing or progress == "rebalancing" else "info",
         f"group {backlog.group}",
-        f"Group {backlog.group} is falling behind",
-        f"{counted(unread, 'record')} unread (+{rate_count_text(growth)})",
-        hint=MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS,
+        f"Group {backlog.group} {_STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
+        f"{counted(unread, 'record')} unread" + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
+        hint=STALL_ADVICE.get(progress, MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS),
         effects=_partition_effects(slow),
     )
 
@@ -343,27 +381,12 @@ def _lost(backlog: Backlog) -> Cause | None:
     )
 
 
-class _Threat(NamedTuple):
-    """`left_ms`: the time until retention may delete the oldest unread record; None without a rate. `longer`: the
-    setting with a value that gains time."""
-
-    topic: str
-    left_ms: float | None
-    limit: str
-    longer: dict[str, str]
-
-
 def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
-    threats = []
-    for entry, verdict in backlog.partitions:
-        retention = evidence.retention.get(entry.topic)
-        if retention is not None and retention.deletes and _falls_behind(verdict):
-            threats += [_by_time(evidence, entry, verdict, retention), _by_size(evidence, entry, verdict, retention)]
-    found = sorted(filter(None, threats), key=lambda threat: (threat.left_ms is None, threat.left_ms))
-    if not found:
+    threats = expiry_threats(backlog, evidence.retention, evidence.partition_bytes, evidence.now_ms)
+    if not threats:
         return None
-    topic, left_ms, limit, longer = found[0]
-    for threat in found:
+    topic, left_ms, limit, longer, is_confirmed = threats[0]
+    for threat in threats:
         longer = threat.longer | longer if threat.topic == topic else longer
     if 0 <= evidence.retention[topic].retention_ms < SHORT_RETENTION_MS:
         longer.setdefault("retention.ms", duration_setting(SHORT_RETENTION_MS))
@@ -373,7 +396,7 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
     when = "soon" if left_ms is None else f"in {duration_text(left_ms)}" if left_ms >= 1000 else "at any time"
     return cause(
         "group-losing-records",
-        "warning",
+        "warning" if is_confirmed else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} may lose unread records",
         f"retention ({limit}) may delete unread records of topic {topic} {when}",
@@ -381,36 +404,3 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
         effects=_partition_effects([judged for judged in backlog.partitions if judged[0].topic == topic]),
         remedies=remedies,
     )
-
-
-def _falls_behind(verdict: LagVerdict) -> float:
-    """The share of the produced records that the group does not read; 1 for a group without progress."""
-    if not verdict.commit_rate:
-        return 1.0
-    return max(0.0, 1 - verdict.commit_rate / verdict.produce_rate) if verdict.produce_rate else 0.0
-
-
-def _by_time(evidence: Evidence, entry: PartitionLag, verdict: LagVerdict, retention: RetentionRules) -> _Threat | None:
-    limit_ms = retention.retention_ms
-    if limit_ms < 0 or entry.oldest_ms is None:
-        return None
-    age_ms = evidence.now_ms - entry.oldest_ms
-    left_ms = max(0, limit_ms - age_ms) / _falls_behind(verdict)
-    if left_ms > max(limit_ms / 4, min(_HOUR_MS, limit_ms / 2)):
-        return None
-    longer = {"retention.ms": duration_setting(3 * max(limit_ms, age_ms))}
-    return _Threat(entry.topic, left_ms, duration_text(limit_ms), longer)
-
-
-def _by_size(evidence: Evidence, entry: PartitionLag, verdict: LagVerdict, retention: RetentionRules) -> _Threat | None:
-    limit_bytes, records = retention.retention_bytes, (entry.log_end or 0) - (entry.start or 0)
-    if limit_bytes < 0 or records <= 0:
-        return None
-    record_bytes = evidence.partition_bytes.get((entry.topic, entry.partition), 0) / records
-    unread_bytes = record_bytes * (entry.lag or 0)
-    if not unread_bytes or unread_bytes < limit_bytes * 0.75:
-        return None
-    growth = (verdict.produce_rate or 0.0) * _falls_behind(verdict) * record_bytes
-    left_ms = max(0.0, limit_bytes - unread_bytes) / growth * 1000 if growth else None
-    longer = {"retention.bytes": size_setting(3 * max(limit_bytes, unread_bytes))}
-    return _Threat(entry.topic, left_ms, size_text(limit_bytes), longer)

@@ -82,6 +82,19 @@ def read_mutes(cluster_id: str | None, now_ms: int) -> dict[str, Mute]:
         return {}
 
 
+def batch_jobs(cluster_id: str | None, now_ms: int) -> set[str]:
+    """Return the groups whose times without members are declared as usual. If the mutes cannot be read, which
+    `cluster health` reports, no group is."""
+    prefix = "group-stopped group "
+    try:
+        mutes = read_mutes(cluster_id, now_ms).values()
+    except OperationFailed:
+        return set()
+    return {
+        mute.name.removeprefix(prefix) for mute in mutes if mute.name.startswith(prefix) and mute.severity != "info"
+    }
+
+
 def change_mutes(
     cluster_id: str | None, now_ms: int, *, add: Iterable[Mute] = (), remove: Collection[str] = ()
 ) -> None:

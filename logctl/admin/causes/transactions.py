@@ -15,14 +15,19 @@ _SHOWN: Final = 5
 
 
 def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
-    """The oldest transactions of each kind; the others of that kind are merged into one cause."""
+    """The oldest transactions of each kind; the others of that kind are merged into one cause. A transaction
+    that blocks a group is at least a warning."""
     if not unexplained.take_check("open-transactions"):
         return
     by_kind: dict[str, list[Cause]] = {}
+    backlogs = (pair for backlog in evidence.backlogs for pair in backlog.partitions)
+    blocked = {entry[:2] for entry, verdict in backlogs if verdict.word == "blocked"}
     for transaction in evidence.view.transactions:
         if severity := transaction_severity(transaction, evidence.limits):
             causes = by_kind.setdefault("hanging" if transaction.is_hanging else "open", [])
-            causes.append(_cause(transaction, severity.value, evidence.now_ms, len(causes) <= _SHOWN))
+            is_blocking = any(partition[:2] in blocked for partition in transaction.partitions)
+            level: Level = "warning" if is_blocking and severity.value == "info" else severity.value
+            causes.append(_cause(transaction, level, evidence.now_ms, len(causes) <= _SHOWN))
     for causes in by_kind.values():
         shown = len(causes) if len(causes) <= _SHOWN + 1 else _SHOWN
         yield from causes[:shown]

@@ -12,11 +12,15 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.lag.probes import ClusterProbes
+from logctl.admin.groups.lag.verdict import patience_for
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
+from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition, by_topic
 
 _GROUPS_SHOWN: Final = 20
@@ -65,6 +69,8 @@ def of_new_offsets(
     observed = observe_groups(session, tuple(shown))
     before = {group: positions(observed.states.get(group)) for group in shown}
     logs, doubtful = _logs(session, {partition for group in shown for partition in (*before[group], *wanted[group])})
+    memberless = [group for group in shown if before[group] and not (observed.states.get(group) or {}).get("members")]
+    yield from _still_committing(session, memberless)
     for group in shown:
         old = before[group]
         new: Offsets = dict.fromkeys(old) if group in deleted else wanted[group]
@@ -79,6 +85,21 @@ def of_new_offsets(
             yield _lost(group, lost, logs, observed.states.get(group))
     if rest:
         yield note("more-groups-changed", f"the plan also changes {counted(len(rest), 'more group')}", groups=rest)
+
+
+def _still_committing(session: Session, groups: Collection[str]) -> Iterator[Consequence]:
+    """Yield a warning for each of these groups without members in whose name a consumer keeps committing."""
+    commits = ClusterProbes(session.cluster, session.deadline).recent_commits(groups) if groups else {}
+    for group, recent in commits.items():
+        silent_ms = max(0, now_ms() - recent.silent_since_ms)
+        if recent.is_self_assigned and silent_ms < patience_for(recent.interval_s or 0.0) * 1000:
+            yield warning(
+                "still-committing",
+                f"group {group} has no members, but a client has kept committing, last {duration_text(silent_ms)} ago: "
+                "its next commit overwrites this change, so stop that client first",
+                group=group,
+                last_commit_ms=recent.silent_since_ms,
+            )
 
 
 def _logs(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Logs, set[TopicPartition]]:

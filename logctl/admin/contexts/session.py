@@ -54,6 +54,7 @@ class Session(NamedTuple):
     `context`: the name of the context in force, None without one; `guard`: what it requires before a change (none,
     confirm, type-name or read-only); `expected_cluster_id`: the cluster it was made for. `target` has the flags,
     `connection_settings` the connection made from them. `watched`: the command repeats its listing (--watch).
+    `on_terminal`: a person reads the listing, as a table.
     """
 
     cluster: Cluster
@@ -67,6 +68,7 @@ class Session(NamedTuple):
     connection_settings: ConnectionSettings = ConnectionSettings(())
     front_end: FrontEnd = SILENT
     watched: bool = False
+    on_terminal: bool = False
 
     def ask(self, purpose: str) -> str:
         """What the operator types without it being shown. Raises UsageError where nothing can be asked."""

@@ -6,16 +6,16 @@ on a busy cluster the end may hold too few commits of a group. Then the group's 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from itertools import islice, pairwise
+from itertools import pairwise
 from statistics import median_high
 from typing import Final, NamedTuple
 
 from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import edges, spots_at
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -25,48 +25,99 @@ from logctl.wire.records import Record
 from logctl.wire.stored.offset_commit import OffsetCommitKey
 
 _RECORDS_READ: Final = 1000
-_PARTITIONS_PER_LOOK: Final = 8
-_READ_AGAIN_S: Final = 300.0
-_TIMEOUT_S: Final = 2.0
+_RECENT_MS: Final = 30 * 60_000
 _COMMITS_KEPT: Final = 9
-_COMMITS_NEEDED: Final = 4
-_OFFSET_KEY: Final = b"\0\x01"
-_OFFSET_KEYS: Final = (b"\0\0", _OFFSET_KEY)
+_COMMITS_NEEDED: Final = 3
+_OFFSET_KEYS: Final = (b"\0\0", b"\0\x01")
 _RECORDS_SEARCHED: Final = 20_000
 
 
-class CommitTimes:
-    """Reads a few partitions of the topic at a time, and each partition at most every five minutes."""
+class LoggedCommit(NamedTuple):
+    at_ms: int
+    offset: int
 
-    def __init__(self, clock: Callable[[], float]) -> None:
-        self._clock = clock
-        self._partition_count = 0
-        self._next_read_s: dict[int, float] = {}
 
-    def intervals_s(self, cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, float]:
-        """Return the intervals that this call has learnt: of these groups, and of others in their partitions."""
-        if self._due(groups):
-            with suppress(LogctlError):
-                return self._read(cluster, groups, deadline.at_most(min(_TIMEOUT_S, deadline.left_s / 2)))
-        return {}
+class RecentCommits(NamedTuple):
+    """What the newest records of the topic show of a group. Where they lack an event, its time is that from which the
+    topic was read."""
 
-    def _due(self, groups: Iterable[str]) -> list[int]:
-        """Return the groups' partitions of the offsets topic that are due to be read. While the number of partitions is
-        unknown, all groups count as in partition 0."""
-        now_s = self._clock()
-        numbers = dict.fromkeys(partition_for(group, self._partition_count or 1) for group in groups)
-        due = (number for number in numbers if self._next_read_s.get(number, now_s) <= now_s)
-        return list(islice(due, _PARTITIONS_PER_LOOK))
+    silent_since_ms: int
+    """The time of the group's last commit or change of members."""
+    is_recent: bool
+    """The records include such an event."""
+    interval_s: float | None
+    is_self_assigned: bool
+    """The group has kept committing since its members last changed."""
+    changed_ms: int
+    moved_ms: Mapping[TopicPartition, int]
 
-    def _read(self, cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, float]:
-        topics = cluster.refresh(deadline, [OFFSETS_TOPIC]).topics
-        self._partition_count = sum(len(topic.partitions) for topic in topics)
-        numbers = self._due(groups)
-        self._next_read_s.update(dict.fromkeys(numbers, self._clock() + _READ_AGAIN_S))
-        held = _held(cluster, numbers, deadline)
-        spans = {at: Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ) for at, (first, end) in held.items()}
-        samples = glance(cluster, spans, deadline).found.values()
-        return commit_intervals_s(record for sample in samples for record in sample.records)
+    def unmoved_since_ms(self, place: TopicPartition) -> int:
+        """Return when the position last moved, or the members changed."""
+        return max(self.changed_ms, self.moved_ms.get(place, 0))
+
+
+def recent_commits(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, RecentCommits]:
+    """Return the commits of the last half hour. A group whose partition cannot be read is left out."""
+    since_ms, by_group = now_ms() - _RECENT_MS, {}
+    with suppress(LogctlError):
+        by_number = _by_partition(cluster, groups, deadline)
+        held = _held(cluster, by_number, deadline)
+        spots = spots_at(cluster, held, since_ms, False, deadline).found
+        begins = {at: held[at][1] if spot.offset < 0 else spot.offset for at, spot in spots.items()}
+        spans = {at: Span(max(begins[at], held[at][1] - _RECORDS_READ), held[at][1], _RECORDS_READ) for at in begins}
+        for at, sample in glance(cluster, spans, deadline).found.items():
+            from_ms = since_ms
+            if spans[at].offset > begins[at]:
+                from_ms = sample.records[0].timestamp if sample.records else now_ms()
+            by_group.update(_commits_in(sample.records, by_number[at[1]], from_ms))
+    return by_group
+
+
+def _commits_in(records: Iterable[Record], groups: Collection[str], from_ms: int) -> dict[str, RecentCommits]:
+    commits: dict[str, dict[TopicPartition, list[LoggedCommit]]] = {group: {} for group in groups}
+    changed_ms: dict[str, int] = {}
+    for record in records:
+        key = bytes(record.key or b"")
+        if (group := _group_of(key)) not in commits:
+            continue
+        if key[:2] not in _OFFSET_KEYS:
+            changed_ms[group] = record.timestamp
+        elif record.value is not None:
+            with suppress(MalformedMessage):
+                decoded = OffsetCommitKey.decode(memoryview(key), 0, 2)[0]
+                commit = LoggedCommit(record.timestamp, int.from_bytes(record.value[2:10]))  # in every version
+                commits[group].setdefault((decoded.topic, decoded.partition), []).append(commit)
+    return {group: summary_of(commits[group], changed_ms.get(group), from_ms) for group in groups}
+
+
+def summary_of(
+    commits: Mapping[TopicPartition, Sequence[LoggedCommit]], changed_ms: int | None, from_ms: int
+) -> RecentCommits:
+    """Sum up a group's commits since `from_ms`. The interval is that of its busiest partition: members commit at
+    different moments, and some clients commit only the offsets that have changed."""
+    moved_ms, intervals_ms, is_self_assigned = {}, [], False
+    for place, logged in commits.items():
+        moves = (later for earlier, later in pairwise(logged) if later.offset != earlier.offset)
+        moved_ms[place] = max(moves, default=logged[0]).at_ms
+        if len(logged) >= _COMMITS_NEEDED:
+            gaps_ms = (later.at_ms - earlier.at_ms for earlier, later in pairwise(logged[-_COMMITS_KEPT:]))
+            intervals_ms.append(max(0, median_high(gaps_ms)))
+            latest = logged[-_COMMITS_NEEDED:]
+            is_forward = all(earlier.offset <= later.offset for earlier, later in pairwise(latest))
+            is_self_assigned |= is_forward and latest[0].at_ms > (changed_ms or 0)
+    last_ms = max([changed_ms or 0, *(logged[-1].at_ms for logged in commits.values())])
+    interval_s = min(intervals_ms) / 1000 if intervals_ms else None
+    return RecentCommits(
+        last_ms or from_ms, bool(last_ms), interval_s, is_self_assigned, changed_ms or from_ms, moved_ms
+    )
+
+
+def _by_partition(cluster: Cluster, groups: Iterable[str], deadline: Deadline) -> dict[int, set[str]]:
+    count = sum(len(topic.partitions) for topic in cluster.refresh(deadline, [OFFSETS_TOPIC]).topics)
+    by_number: dict[int, set[str]] = {}
+    for group in groups if count else ():
+        by_number.setdefault(partition_for(group, count), set()).add(group)
+    return by_number
 
 
 def _held(cluster: Cluster, numbers: Collection[int], deadline: Deadline) -> dict[TopicPartition, tuple[int, int]]:
@@ -94,10 +145,7 @@ def group_activity(
     if not groups:
         return activity
     with suppress(LogctlError):
-        count = sum(len(topic.partitions) for topic in cluster.refresh(deadline, [OFFSETS_TOPIC]).topics)
-        by_number: dict[int, set[str]] = {}
-        for group in groups if count else ():
-            by_number.setdefault(partition_for(group, count), set()).add(group)
+        by_number = _by_partition(cluster, groups, deadline)
         held = _held(cluster, by_number, deadline)
         spots = {} if since_ms is None else spots_at(cluster, held, since_ms, False, deadline).found
         for at, (first, end) in held.items():
@@ -112,13 +160,12 @@ def group_activity(
 
 
 def _add_activity(activity: GroupActivity, records: Iterable[Record], groups: Collection[str]) -> None:
-    """Add the groups' commits and membership changes in these records to `activity`. Every key of the topic begins with
-    its type and the group's name."""
+    """Add the groups' commits and membership changes in these records to `activity`."""
     for record in records:
         if record.key is None or record.value is None:
             continue
         key = bytes(record.key)
-        group = key[4 : 4 + int.from_bytes(key[2:4])].decode(errors="replace")
+        group = _group_of(key)
         if group in groups and key[:2] in _OFFSET_KEYS:
             with suppress(MalformedMessage):
                 activity.commits_ms[group, OffsetCommitKey.decode(memoryview(key), 0, 2)[0].topic] = record.timestamp
@@ -126,17 +173,6 @@ def _add_activity(activity: GroupActivity, records: Iterable[Record], groups: Co
             activity.changed.add(group)
 
 
-def commit_intervals_s(records: Iterable[Record]) -> dict[str, float]:
-    """Return each group's usual time between two commits of one partition. Members commit at different moments, so
-    the time between any two commits of a group would be too short."""
-    times_ms: dict[bytes, list[int]] = {}
-    for record in records:
-        if record.key is not None and record.value is not None and record.key[:2] == _OFFSET_KEY:
-            times_ms.setdefault(bytes(record.key), []).append(record.timestamp)
-    gaps_ms: dict[str, list[int]] = {}
-    for key, commits_ms in times_ms.items():
-        if len(commits_ms) >= _COMMITS_NEEDED:
-            with suppress(MalformedMessage):
-                gaps = (later - earlier for earlier, later in pairwise(commits_ms[-_COMMITS_KEPT:]))
-                gaps_ms.setdefault(OffsetCommitKey.decode(memoryview(key), 0, 2)[0].group, []).extend(gaps)
-    return {group: max(0, median_high(gaps)) / 1000 for group, gaps in gaps_ms.items()}
+def _group_of(key: bytes) -> str:
+    """Return the group's name, which follows the type in every key of the topic."""
+    return key[4 : 4 + int.from_bytes(key[2:4])].decode(errors="replace")

@@ -36,6 +36,7 @@ class MarkerFilter:
         self._plain_until_s: dict[str, float] = {}
         self._empty_until: dict[Position, int] = {}
         self._with_record: set[Position] = set()
+        self._ends: Mapping[Position, int] = {}
         self._topic_ids: dict[str, bytes] = {}
 
     def without_records(self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline) -> list[Position]:
@@ -45,6 +46,9 @@ class MarkerFilter:
         now_s, patience = self._clock(), deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
         self._plain_until_s = {topic: until_s for topic, until_s in self._plain_until_s.items() if until_s > now_s}
         sampled = self._transactional | self._plain_until_s.keys()
+        if ends == self._ends:  # nothing was written since these topics were sampled
+            sampled |= set(map(itemgetter(0), self._with_record))
+        self._ends = ends
         topics = set(map(itemgetter(0), ends))
         unknown = self._unresolved(ends, topics - sampled)
         samples = _within_limit({position[0]: position for position in reversed(unknown)}.values(), ends)

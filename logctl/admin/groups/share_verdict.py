@@ -16,8 +16,8 @@ Progress is the number of finished records, which is the end offset minus the la
     blocked         as stalled, but all unfinished records lie behind an open transaction
     stalled         nothing was finished for too long
     redelivering    a large part of the recent deliveries were repeated deliveries
-    ok              nothing waits, or only what arrived in the last seconds, or the floor of the lag falls
-    falling-behind  the lag grows
+    ok              nothing waits, or only what arrived in the last seconds, or the lag falls
+    falling-behind  the lag keeps growing (`lag/trend.py`)
     behind          the lag stays
 
 `window-full` and `redelivering` need the leader's window, which only logctl nodes report. The lag and the end offset
@@ -30,7 +30,8 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.verdict import PATIENCE_S, RECENT_S, LagVerdict
+from logctl.admin.groups.lag.trend import HISTORY_S, TREND_S, LagPoint, latest_until, slow_word, thin
+from logctl.admin.groups.lag.verdict import PATIENCE_S, LagVerdict
 from logctl.admin.groups.lag.words import Word
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
@@ -42,7 +43,8 @@ _FRESH_S: Final = 10.0
 """The records that were produced in this time are no backlog."""
 _REDELIVERED_PART: Final = 0.25
 _FEWEST_REDELIVERIES: Final = 10
-_SAMPLES_KEPT: Final = 24
+_RECENT_S: Final = 15.0
+"""The time over which rates are taken."""
 
 
 class ShareSample(NamedTuple):
@@ -63,7 +65,8 @@ class ShareSample(NamedTuple):
 class ShareHistory:
     """The samples of the partitions of share groups. `patience_s`: how long a group may finish nothing."""
 
-    def __init__(self, patience_s: float | None = None) -> None:
+    def __init__(self, patience_s: float | None = None, trend_s: float = TREND_S) -> None:
+        self._trend_s = trend_s
         self._patience_s = PATIENCE_S if patience_s is None else patience_s
         self._samples: dict[tuple[str, str, int, bool], list[ShareSample]] = {}
 
@@ -76,22 +79,14 @@ class ShareHistory:
                 if sample := _sample(at_s, entry):
                     past = earlier.get(key := _key(group, entry), [])
                     is_reset = past and sample.start < past[-1].start
-                    self._samples[key] = [*([] if is_reset else self._thinned(past, at_s)), sample]
-
-    def _thinned(self, past: list[ShareSample], at_s: float) -> list[ShareSample]:
-        """Return enough samples to span the patience, however rapid the looks are."""
-        span_s = max(self._patience_s, 2 * RECENT_S)
-        while len(past) > 2 and at_s - past[1].at_s >= span_s:
-            past = past[1:]
-        if len(past) > _SAMPLES_KEPT // 2 and past[-1].at_s - past[-2].at_s < span_s / _SAMPLES_KEPT:
-            return past[:-1]
-        return past
+                    self._samples[key] = [*([] if is_reset else past), sample]
+                    thin(self._samples[key], max(self._patience_s, HISTORY_S))
 
     def judge(self, group: GroupLag) -> tuple[LagVerdict, ...]:
         """Return the verdicts on the partitions of a group of the look that was added last."""
         subscribed = {topic for member in group.group.members for topic in member.subscribed}
         return tuple(
-            judge_share(entry, self._samples.get(_key(group, entry), ()), subscribed, self._patience_s)
+            judge_share(entry, self._samples.get(_key(group, entry), ()), subscribed, self._patience_s, self._trend_s)
             for entry in group.partitions
         )
 
@@ -108,7 +103,7 @@ def _sample(at_s: float, entry: PartitionLag) -> ShareSample | None:
 
 
 def judge_share(
-    entry: PartitionLag, samples: Sequence[ShareSample], subscribed: set[str], patience_s: float = PATIENCE_S
+    entry: PartitionLag, samples: Sequence[ShareSample], subscribed: set[str], patience_s: float, trend_s: float
 ) -> LagVerdict:
     """Return the verdict on one partition. `samples`: the oldest first; none if the lag is unknown. `subscribed`: the
     topics of the group's members."""
@@ -117,7 +112,7 @@ def judge_share(
         return LagVerdict("out-of-range", reason)
     if not samples:
         return _without_samples(entry)
-    last, recent = samples[-1], _before(samples, RECENT_S)
+    last, recent = samples[-1], _before(samples, _RECENT_S)
     finish_rate = produce_rate = None
     if span_s := last.at_s - recent.at_s:
         finish_rate = max(0, last.finished - recent.finished) / span_s if subscribed else 0.0
@@ -127,14 +122,16 @@ def judge_share(
         _regardless_of_progress(entry, subscribed)
         or _standing(entry, samples, patience_s)
         or _redelivering(recent, last)
-        or _trend(entry, samples, finish_rate, produce_rate)
+        or _trend(entry, samples, finish_rate, produce_rate, trend_s)
     )
     gain = (finish_rate or 0) - (produce_rate or 0)
     catch_up_s = last.lag / gain if last.lag and gain > 0 and not _is_fresh(entry, produce_rate) else None
     is_lagging = bool(last.lag) and word not in ("ok", None) and finish_rate is not None and catch_up_s is None
     return LagVerdict(
         word, reason, finish_rate, produce_rate, catch_up_s, is_lagging or word in ("stopped", "unsubscribed"), still_s,
-        blocked_s=still_s if word == "blocked" else None, patience_s=patience_s,
+        blocked_s=still_s if word == "blocked" else None,
+        progress="catching-up" if word == "ok" and catch_up_s else None,
+        is_pending=word is None, is_confirmed=word != "stopped" or still_s >= patience_s,
     )  # fmt: skip
 
 
@@ -212,7 +209,11 @@ def _redelivering(recent: ShareSample, last: ShareSample) -> _Judgement | None:
 
 
 def _trend(
-    entry: PartitionLag, samples: Sequence[ShareSample], finish_rate: float | None, produce_rate: float | None
+    entry: PartitionLag,
+    samples: Sequence[ShareSample],
+    finish_rate: float | None,
+    produce_rate: float | None,
+    trend_s: float,
 ) -> _Judgement:
     if not entry.lag:
         return "ok", "the group has finished all records"
@@ -225,16 +226,15 @@ def _trend(
         return None, f"{unfinished}; the time without progress is too short to count as stalled"
     if finish_rate and _is_fresh(entry, produce_rate):
         return "ok", f"the group keeps up: its lag is at most the records produced in {_FRESH_S:.0f} s"
-    middle = len(samples) // 2
-    earlier, later = (min(sample.lag for sample in half) for half in (samples[:middle], samples[middle:]))
-    if later < earlier and finish_rate >= produce_rate:
-        return "ok", f"the group's lag fell from {earlier} to {counted(later, 'record')}"
-    if len(samples) < 3:
-        return None, f"{unfinished}; a lag trend needs more samples"
     lag = counted(entry.lag, "record")
-    if produce_rate > finish_rate:
-        return "falling-behind", f"the group finishes less than is written, and its lag of {lag} grows"
-    return "behind", f"the group is working, but its lag of {lag} is not shrinking"
+    word = slow_word([LagPoint(sample.at_s, sample.finished, sample.end) for sample in samples], trend_s, False)
+    if word == "falling-behind":
+        return word, f"the group finishes less than is written, and its lag of {lag} grows"
+    if word == "behind":
+        return word, f"the group is working, but its lag of {lag} is not shrinking"
+    if finish_rate > produce_rate:
+        return "ok", f"the group's lag fell from {_before(samples, _RECENT_S).lag} to {lag}"
+    return None, f"{unfinished}; a lag trend needs more samples"
 
 
 def _is_fresh(entry: PartitionLag, produce_rate: float | None) -> bool:
@@ -243,7 +243,7 @@ def _is_fresh(entry: PartitionLag, produce_rate: float | None) -> bool:
 
 def _before(samples: Sequence[ShareSample], span_s: float) -> ShareSample:
     """Return the latest sample that is this much older than the last, or else the first sample."""
-    return next((sample for sample in reversed(samples) if samples[-1].at_s - sample.at_s >= span_s), samples[0])
+    return latest_until(samples, samples[-1].at_s - span_s)
 
 
 def _still_s(samples: Sequence[ShareSample]) -> float:

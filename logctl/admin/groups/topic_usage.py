@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 import uuid
 from collections.abc import Sequence
 from contextlib import suppress
@@ -12,7 +11,6 @@ from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
-from logctl.admin.groups.markers import MarkerFilter
 from logctl.admin.records.last_write import last_writes
 from logctl.admin.topics.figures import FigureMeter, TopicFigures
 from logctl.admin.topics.sizes import topic_sizes
@@ -86,8 +84,9 @@ def _readers(
 ) -> tuple[dict[str, list[ReadingGroup]], dict[str, LogctlError]]:
     counts = {topic.name: len(topic.partitions) for topic in topics}
     try:
-        markers = MarkerFilter(time.monotonic)
-        lags = lag_of_groups(cluster, GroupSelection(), deadline, times=False, markers=markers, topics=list(counts))
+        lags = lag_of_groups(
+            cluster, GroupSelection(), deadline, times=False, without_markers=True, topics=list(counts)
+        )
         failures = lags.failures | hidden_groups(cluster, deadline)
     except LogctlError as error:
         return {}, {"groups": error}

@@ -55,6 +55,12 @@ def with_whole_topics(
     return measured._replace(groups=[with_unread_counted(lag) if lag.group.kind == STREAMS else lag for lag in lags])
 
 
+def with_other_partitions(lag: GroupLag, counts: Counter[str], ends: Edges) -> GroupLag:
+    """Do the same without a request, for a caller that has the partition counts and offsets of all topics."""
+    lag = _with_rows(lag, _absent(lag, _incomplete_topics(lag, counts, counts), counts), ends)
+    return with_unread_counted(lag) if lag.group.kind == STREAMS else lag
+
+
 def with_unread_counted(lag: GroupLag) -> GroupLag:
     """Return a Kafka Streams application's lag, in which a partition without an offset counts all its records if its
     topic has other offsets."""

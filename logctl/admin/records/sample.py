@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from logctl.wire.messages.fetch import PartitionData
 
 _FIRST_BYTES: Final = 64 << 10
+_ONE_RECORD_BYTES: Final = 1 << 10
 _MOST_BYTES: Final = 16 << 20
 _FETCH: Final = FetchOptions(_MOST_BYTES, _FIRST_BYTES, committed=True)
 _GROWTH: Final = 8
@@ -54,11 +55,13 @@ class Span(NamedTuple):
 
 class SampledRecords(NamedTuple):
     """The records found, and how far was looked: everything below `reached` is among them or no record to read.
-    `transactional`: a batch of a transaction, or a marker, was among the batches."""
+    `transactional`: a batch of a transaction, or a marker, was among the batches. `record_bytes`: the mean stored
+    size of a record in the last batch."""
 
     records: tuple[Record, ...]
     reached: int
     transactional: bool = False
+    record_bytes: int = 0
 
 
 class SampledPartitions(NamedTuple):
@@ -69,13 +72,14 @@ class SampledPartitions(NamedTuple):
 
 
 class _Open:
-    __slots__ = ("bytes", "reached", "records", "span", "transactional")
+    __slots__ = ("bytes", "reached", "record_bytes", "records", "span", "transactional")
 
     def __init__(self, span: Span) -> None:
         self.span = span
         self.records: list[Record] = []
         self.reached = span.offset
-        self.bytes = _FIRST_BYTES
+        self.bytes = _ONE_RECORD_BYTES if span.limit == 1 else _FIRST_BYTES
+        self.record_bytes = 0
         self.transactional = False
 
     @property
@@ -93,12 +97,14 @@ def glance(
     trouble: dict[TopicPartition, LogctlError] = {}
     patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
     while True:
-        for place in [place for place, one in pending.items() if one.done]:
-            one = pending.pop(place)
-            seen.found[place] = SampledRecords(tuple(one.records[: one.span.limit]), one.reached, one.transactional)
+        for place in [place for place, sample in pending.items() if sample.done]:
+            sample = pending.pop(place)
+            seen.found[place] = SampledRecords(
+                tuple(sample.records[: sample.span.limit]), sample.reached, sample.transactional, sample.record_bytes
+            )
         if not pending or deadline.expired:
             break
-        before = {place: (one.reached, one.bytes) for place, one in pending.items()}
+        before = {place: (sample.reached, sample.bytes) for place, sample in pending.items()}
         if single_rounds:
             firsts = (places[0] for places in cluster.by_leader(pending).values())
             cursors = [FetchCursor(place, pending[place].reached, max_bytes=1) for place in firsts]
@@ -108,7 +114,7 @@ def glance(
             continue
         cursors = [FetchCursor(place, sample.reached, max_bytes=sample.bytes) for place, sample in pending.items()]
         trouble = _round(cluster, sorted(cursors, key=lambda cursor: -cursor.max_bytes), pending, seen, deadline)
-        if not trouble and before == {place: (one.reached, one.bytes) for place, one in pending.items()}:
+        if not trouble and before == {place: (sample.reached, sample.bytes) for place, sample in pending.items()}:
             trouble = {place: _no_records(place) for place in pending}
         if trouble and patience.expired:
             seen.failures.update(trouble)
@@ -167,27 +173,28 @@ def _round(
     return trouble
 
 
-def _read(one: _Open, answer: PartitionData) -> None:
-    before = one.reached
+def _read(sample: _Open, answer: PartitionData) -> None:
+    before = sample.reached
     stable = answer.last_stable_offset if answer.last_stable_offset >= 0 else answer.high_watermark
     for batch, header, is_read in batches_read(answer, check_batch):
-        one.transactional |= header.is_transactional
+        sample.transactional |= header.is_transactional
         if is_read:
-            _add_records(one, batch, header)
-        one.reached = max(one.reached, header.last_offset + 1)
-        if one.done:
+            _add_records(sample, batch, header)
+            sample.record_bytes = header.length // max(1, header.count)
+        sample.reached = max(sample.reached, header.last_offset + 1)
+        if sample.done:
             return
-    if one.reached == before:
-        if before >= stable:
-            one.reached = one.span.end
-        one.bytes = min(_MOST_BYTES, one.bytes * _GROWTH)
+    if sample.reached == before >= stable:
+        sample.reached = sample.span.end
+    if sample.reached == before or sample.bytes < _FIRST_BYTES:
+        sample.bytes = min(_MOST_BYTES, sample.bytes * _GROWTH)
 
 
-def _add_records(one: _Open, batch: memoryview, header: BatchHeader) -> None:
+def _add_records(sample: _Open, batch: memoryview, header: BatchHeader) -> None:
     for record in unchecked_records(batch, header):
-        if one.reached <= record.offset < one.span.end:
-            one.records.append(record)
-        if record.offset >= one.span.end or len(one.records) >= one.span.limit:
+        if sample.reached <= record.offset < sample.span.end:
+            sample.records.append(record)
+        if record.offset >= sample.span.end or len(sample.records) >= sample.span.limit:
             return
 
 

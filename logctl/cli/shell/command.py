@@ -25,6 +25,7 @@ from __future__ import annotations
 
 import inspect
 import os
+import sys
 from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
@@ -155,6 +156,8 @@ def _listing(
                 session = session._replace(watched=True)
                 look = begin(session, **own)
                 return watch(lambda: look(session.renewed()), layout, common["watch"], until)
+            is_table = layout.form in (Format.TABLE, Format.WIDE)
+            session = session._replace(on_terminal=is_table and sys.stdout.isatty())
             view = begin(session, **own)(session)
             output.lay_out(view, layout)
         output.finish(view.errors)

@@ -26,7 +26,7 @@ _CHANGES_KEPT: Final = 200
 _PARTITIONS_KEPT: Final = 12
 _PARTITION_FIELDS: Final = (
     "topic", "partition", "committed", "lag", "client_id", "verdict", "diagnosis", "reason", "remedy",
-    "commit_rate", "produce_rate", "share",
+    "commit_rate", "produce_rate", "share", "progress",
 )  # fmt: skip
 
 

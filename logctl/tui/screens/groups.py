@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag.listing import SUMMARY, catch_up_text
-from logctl.admin.groups.lag.words import word_of
+from logctl.admin.groups.lag.words import state_of
 from logctl.admin.groups.listing import LISTED
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS, figure_texts
 from logctl.admin.listings.columns import Column, count, plain
@@ -46,7 +46,7 @@ def behind_style(item: Item) -> str:
 
 def lag_state(item: Item) -> str | None:
     """The verdict on a group or a partition in the words of an operator."""
-    word = word_of(item)
+    word = state_of(item)
     if word == "warning":  # of an earlier recording
         return "falling behind" if (item["produce_rate"] or 0) > (item["commit_rate"] or 0) else word
     return "keeping up" if word == "ok" else word and word.replace("-", " ")

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 _SHOWN: Final = ("READS", "WRITES", "CATCH-UP", "REASON")
 """Columns that are shown here, and by the shell only with all columns."""
 _NOT_OF_QUEUES: Final = ("CLIENT-ID", "MEMBER", "HOST", "METADATA", "UNCOMMITTED-LAG", "WAITS-FOR")
-_JUDGEMENT: Final = ("verdict", "diagnosis", "reason", "remedy", "commit_rate", "produce_rate")
+_JUDGEMENT: Final = ("verdict", "diagnosis", "progress", "reason", "remedy", "commit_rate", "produce_rate")
 _VERDICT_AGE_MAX_S: Final = 20.0
 _SPARE: Final = {
     "REASON": 7, "READS": 6, "WRITES": 6, "CLIENT-ID": 5, "END": 4, "CATCH-UP": 3, "TIME-LAG": 2, "COMMITTED": 1,

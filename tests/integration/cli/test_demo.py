@@ -18,6 +18,8 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.waiting import wait_until
 
+from logctl.admin.catalogue.read_registry import find_read
+from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
 from logctl.local.demo.cluster import DemoCluster, demo_cluster, user_folders
@@ -81,14 +83,18 @@ def remedies_of(cluster, name):
     return remedies
 
 
-def test_the_incidents_are_fixed_by_their_remedies():
-    with demo_cluster() as cluster:
+def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
+    monkeypatch.setattr("logctl.admin.groups.lag.verdict.PATIENCE_S", 4.0)
+    with demo_cluster() as cluster, open_session(ClusterTarget(cluster.addresses), 30) as session:
+        watch = find_read("cluster health").poller({})
         cluster.stage("group")
         cluster.wait()
 
         def stands_at_poison():
-            shown[:] = remedies_of(cluster, "group-stalled group fraud")
-            return "49,90" in logctl(cluster, shown[0]["command"]).out
+            [health] = watch(session.renewed()).items
+            stalls = (cause for cause in health["causes"] if cause["name"] == "group-stalled group fraud")
+            shown[:] = [remedy for cause in stalls for remedy in cause["remedies"]]
+            return len(shown) == 2 and "49,90" in logctl(cluster, shown[0]["command"]).out
 
         def committed():
             [group] = logctl(cluster, "group lag fraud -o json").json["groups"]

@@ -13,7 +13,7 @@ from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.groups.commit_times import CommitTimes
+from logctl.admin.groups.commit_times import recent_commits
 from logctl.client.admin.partition_offsets import edges
 from logctl.common.errors import AccessDenied
 
@@ -41,7 +41,7 @@ def test_the_commit_interval_is_read_from_the_offsets_topic(logctl, bootstrap, t
     with member(bootstrap, topic, topic) as consumer, open_session(ClusterTarget(bootstrap), 30) as session:
         for _ in range(4):
             consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
-        assert topic in CommitTimes(lambda: 0.0).intervals_s(session.cluster, [topic], session.deadline)
+        assert recent_commits(session.cluster, [topic], session.deadline)[topic].interval_s is not None
 
 
 def test_a_topic_that_no_member_subscribes_to_does_not_stop_the_group(logctl, bootstrap, topic):

@@ -91,7 +91,7 @@ def growing(step, count=4, free=50 * GIB):
     return [(10 * GIB + number * step, free - number * step) for number in range(count)]
 
 
-def backlog(word, *, name="fraud", member=MEMBER, age_ms=100_000, start=0, rates=(0.0, 4.0), offset=5078):
+def backlog(word, *, name="fraud", member=MEMBER, age_ms=100_000, start=0, rates=(0.0, 4.0), offset=5078, **verdict):
     entry = PartitionLag("orders", 1, 5078, -1, "", start, 6078, 6078, member)
     entry = entry._replace(oldest_ms=NOW_MS - age_ms, oldest_offset=offset)
-    return Backlog(name, int(member is not None), ((entry, LagVerdict(word, "", *rates, still_s=30.0)),))
+    return Backlog(name, int(member is not None), ((entry, LagVerdict(word, "", *rates, **verdict)),))

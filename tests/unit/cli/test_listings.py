@@ -72,7 +72,7 @@ OF_PLANNED_MOVES = {".moves.replicas_before", ".moves.replicas_after"}
 OF_ACCOUNTS = {".account", ".undecided"}
 """`mirror account` has a row for each item."""
 ELSEWHERE = {
-    "group lag": OF_PARTITIONS,
+    "group lag": OF_PARTITIONS | {".lost_records", ".never_committed_count", ".quota"},
     "mirror list": OF_ACCOUNTS,
     "mirror ls": OF_ACCOUNTS,
     "tier status": OF_TIERED_PARTITIONS,

@@ -46,19 +46,35 @@ class Alerts(NamedTuple):
         return any(option is not None for option in self)
 
     @property
+    def awaits_members(self) -> bool:
+        """Return whether the verdicts on groups with members are worth further samples."""
+        return self.fail_on not in (FailOn.STOPPED, FailOn.NOT_READY)
+
+    @property
     def needs_samples(self) -> bool:
-        """Return whether --fail-on covers a verdict that a single sample cannot give."""
-        return self.fail_on not in (None, FailOn.ANY, FailOn.STOPPED, FailOn.NOT_READY)
+        """Return whether --fail-on covers a verdict that a single sample may not give."""
+        return self.fail_on not in (None, FailOn.ANY, FailOn.NOT_READY)
 
     def holds(self, group: Mapping[str, Any]) -> bool:
-        """Return whether the group is within the limits. A group with an unknown value is not. Blocked records count as
-        lag, and their transaction's age as its time."""
+        """Return whether the group is listed: it meets the limits, or it is stalled with a lag that may meet them."""
+        answers = self._answers(group)
+        is_stuck = group["verdict"] == "stalled" and group["total_lag_is_minimum"]
+        return all(answers) or (is_stuck and False not in answers)
+
+    def is_uncertain(self, group: Mapping[str, Any]) -> bool:
+        """Return whether the group is left out only because a figure is unknown."""
+        return not self.holds(group) and False not in self._answers(group)
+
+    def _answers(self, group: Mapping[str, Any]) -> tuple[bool | None, bool | None]:
+        """Return whether the group meets each limit; None if that is unknown. Blocked records count as lag, and their
+        transaction's age as its time."""
         lag, time_lag_ms = group["total_lag"], group["time_lag_ms"]
+        if not group["partition_count"]:
+            return self.lag is None, self.time_lag is None
         if group["blocked_ms"] is not None:
             lag, time_lag_ms = (lag or 0) + group["blocked_records"], max(time_lag_ms or 0, group["blocked_ms"])
-        if group.get("time_lag_is_minimum") and not _within(self.time_lag, math.inf):
-            return False  # a minimum cannot show that the time lag is below a limit
-        return _within(self.lag, lag) and _within(self.time_lag, time_lag_ms)
+        is_time_open = group["time_lag_is_minimum"] or (time_lag_ms is None and bool(lag))
+        return _meets(self.lag, lag, group["total_lag_is_minimum"]), _meets(self.time_lag, time_lag_ms, is_time_open)
 
     def fails(self, groups: Iterable[Mapping[str, Any]]) -> bool:
         """Return whether a group has the verdict of --fail-on, or a worse verdict."""
@@ -82,8 +98,12 @@ def worst_first(group: Mapping[str, Any]) -> tuple[int, float]:
     return -SEVERITY[group["diagnosis"]], -(group["total_lag"] or 0)
 
 
-def _within(limit: Callable[[float], bool] | None, value: float | None) -> bool:
-    return limit is None or (value is not None and limit(value))
+def _meets(limit: Callable[[float], bool] | None, value: float | None, is_minimum: bool) -> bool | None:
+    if limit is None:
+        return True
+    if is_minimum and limit(value or 0) != limit(math.inf):
+        return None
+    return value is not None and limit(value)
 
 
 def _limit(flag: str, text: str | None, parse: Callable[[str], float]) -> Callable[[float], bool] | None:

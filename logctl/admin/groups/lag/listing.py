@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.groups.lag.words import Level, Word, level_of, remedy_of, word_of
+from logctl.admin.groups.lag.words import STALL_ADVICE, Level, Progress, Word, level_of, remedy_of, state_of
 from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
     DETAIL_COLUMNS,
@@ -28,9 +28,9 @@ from logctl.admin.wording import counted
 if TYPE_CHECKING:
     from logctl.admin.groups.groups import FoundGroups
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.groups.lag.model import JudgedGroup
     from logctl.admin.groups.lag.monitor import LagMonitor
     from logctl.admin.groups.lag.verdict import LagVerdict
-    from logctl.admin.groups.lag.window import JudgedGroup
 
 
 class LaggingPartition(TypedDict):
@@ -61,6 +61,7 @@ class LaggingPartition(TypedDict):
         "null: unknown",
     ]
     diagnosis: Annotated[Word | None, "the verdict, with a word that says what is wrong in place of 'warning'"]
+    progress: Annotated[Progress | None, "what the consumer does, where that says more than the verdict"]
     reason: str
     remedy: Annotated[str | None, "what to do about the verdict"]
     member: Annotated[str | None, "the group member that the partition is assigned to"]
@@ -74,11 +75,12 @@ class LaggingGroup(TypedDict):
     type: str
     state: str
     total_lag: Annotated[int | None, "the sum of all known partition lags; null if no lag is known"]
+    total_lag_is_minimum: Annotated[bool, "whether the sum leaves out partitions that may have unread records"]
     total_uncommitted_lag: Annotated[
         int | None, "the group's lag over all partitions, including records of open transactions"
     ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
-    time_lag_is_minimum: Annotated[bool, "whether a share group may have an older unfinished record than that"]
+    time_lag_is_minimum: Annotated[bool, "whether the group may have an older unread record than that"]
     commit_rate: float | None
     produce_rate: float | None
     catch_up_ms: Annotated[int | None, "estimated time until every partition's lag is zero; null: never, or unknown"]
@@ -91,6 +93,7 @@ class LaggingGroup(TypedDict):
         "the group's progress on its worst partition: ok, warning, rewinding, stalled or stopped; null: unknown",
     ]
     diagnosis: Annotated[Word | None, "the verdict, with a word that says what is wrong in place of 'warning'"]
+    progress: Annotated[Progress | None, "what the consumer does, where that says more than the verdict"]
     reason: str
     remedy: Annotated[str | None, "what to do about the worst partition"]
     blocked_records: Annotated[int, "number of records that open transactions hold back in blocked partitions"]
@@ -98,6 +101,9 @@ class LaggingGroup(TypedDict):
     member_count: int
     partition_count: int
     unknown_count: Annotated[int, "number of partitions whose committed offset or end offset is unknown"]
+    never_committed_count: Annotated[int, "number of partitions with records in which the group has no offset"]
+    lost_records: Annotated[int, "number of records that were deleted before the group had read them"]
+    quota: Annotated[str | None, "the quota that holds the group back"]
     share: Annotated[ShareFigures | None, "the state of a share group's records; null for other groups"]
     repartition_lag: Annotated[int | None, "the part of a running streams group's lag that is in repartition topics"]
     statuses: Annotated[list[GroupStatus], "the faults of a streams group's topics and topology"]
@@ -113,8 +119,15 @@ def catch_up_text(item: Mapping[str, Any]) -> str:
     return f"never (+{rate_count_text(growth)})" if growth > 0 else "never"
 
 
-_VERDICT: Final = Column("VERDICT", word_of, value=lambda item: item["verdict"])
+def total_lag_text(group: Mapping[str, Any]) -> str:
+    """Format a group's lag, with '+' after a sum that leaves out partitions."""
+    is_minimum = group.get("total_lag_is_minimum") and group["total_lag"] is not None
+    return count_text(group["total_lag"]) + ("+" if is_minimum else "")
+
+
+_VERDICT: Final = Column("VERDICT", state_of, value=lambda item: item["verdict"])
 """CSV keeps the level."""
+_PROGRESS: Final = Column("PROGRESS", lambda item: item.get("progress"), wide=True)
 _CATCH_UP: Final = duration("CATCH-UP", "catch_up_ms", wide=True)._replace(cell=catch_up_text)
 
 LAG = Listing(
@@ -152,7 +165,7 @@ LAG = Listing(
             plain("TOTAL-LAG", "total_lag"),
             plain("MEMBERS", "member_count"),
         ),
-        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS),
+        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS, _PROGRESS),
         plain_columns=lambda group: _OF_WINDOWS if any(map(figure_texts, group["partitions"])) else None,
     ),
     OfCluster,
@@ -173,7 +186,7 @@ SUMMARY: Final = (
     plain("STATE", "state", spare=USEFUL),
     plain("MEMBERS", "member_count", number=True, wide=True),
     count("PARTITIONS", "partition_count", spare=DETAIL),
-    count("LAG", "total_lag"),
+    count("LAG", "total_lag")._replace(cell=total_lag_text),
     duration("TIME-LAG", "time_lag_ms"),
     count("NO-OFFSET", "unknown_count", wide=True),
     count("UNCOMMITTED-LAG", "total_uncommitted_lag", wide=True),
@@ -189,6 +202,10 @@ SUMMARY: Final = (
     *FIGURE_COLUMNS,
     Column("TIME-LAG-BOUND", lambda group: "minimum" if group.get("time_lag_is_minimum") else None, wide=True),
     GIVEN_UP_COLUMN,
+    _PROGRESS,
+    count("NEVER-COMMITTED", "never_committed_count", wide=True),
+    count("LOST", "lost_records", wide=True),
+    plain("QUOTA", "quota", wide=True),
 )
 """Of --summary: a row for each group."""
 
@@ -205,25 +222,35 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
     lag, verdict = judged.found, judged.verdict
     rows = list(zip(lag.partitions, judged.partitions, strict=True))
     ages = [age for entry, _ in rows if (age := _time_lag_ms(entry, now_ms)) is not None]
-    worst = next((entry for entry, row_verdict in rows if row_verdict.word == verdict.word), None)
+    of_worst = (entry for entry, row in rows if (row.word, row.progress) == (verdict.word, verdict.progress))
+    unmeasured = [entry for entry in lag.partitions if entry.is_unmeasured]
+    reason, remedy = _reason(verdict, lag.partitions), _remedy(lag, next(of_worst, None), verdict)
+    if judged.quota:
+        reason += f"; the group is held back by the quota {judged.quota}"
+        remedy = "raise the quota, or give the consumers a client id of their own: `logctl quota list`"
     return {
         "name": lag.group.name,
         "type": lag.group.kind,
         "state": lag.group.state,
         "total_lag": lag.total,
+        "total_lag_is_minimum": bool(unmeasured),
         "total_uncommitted_lag": None if lag.total is None else lag.total + lag.held_back,
         "time_lag_ms": max(ages, default=None) if _all_ages(lag.partitions) else None,
-        "time_lag_is_minimum": any(entry.front_until is not None for entry in lag.partitions),
+        "time_lag_is_minimum": bool(unmeasured) or any(entry.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
-        "reason": _reason(verdict, lag.partitions),
-        "remedy": _remedy(lag, worst, verdict),
+        "progress": verdict.progress,
+        "reason": reason,
+        "remedy": remedy,
         "blocked_records": sum(entry.held_back for entry, row_verdict in rows if row_verdict.word == "blocked"),
         "blocked_ms": None if verdict.blocked_s is None else round(verdict.blocked_s * 1000),
         "member_count": len(lag.group.members),
         "partition_count": len(rows),
         "unknown_count": sum(entry.lag is None for entry, _ in rows),
+        "never_committed_count": sum(entry.committed is None for entry in unmeasured),
+        "lost_records": sum(entry.lost for entry in lag.partitions),
+        "quota": judged.quota,
         "share": group_figures(lag.partitions) if lag.group.kind == "share" else None,
         "repartition_lag": lag.repartition_lag,
         "statuses": status_items(lag.statuses),
@@ -240,6 +267,8 @@ def _reason(verdict: LagVerdict, partitions: Sequence[PartitionLag]) -> str:
 def _remedy(group: GroupLag, entry: PartitionLag | None, verdict: LagVerdict) -> str | None:
     if verdict.word == "not-ready":
         return group.statuses[0].remedy if group.statuses else "look for the status in the application's log"
+    if verdict.word and verdict.progress in STALL_ADVICE:
+        return STALL_ADVICE[verdict.progress]
     if entry is None:
         return None
     return remedy_of(verdict.word, group.group.name, entry.topic, entry.partition, entry.is_shared)
@@ -269,6 +298,7 @@ def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int)
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
+        "progress": verdict.progress,
         "reason": _reason(verdict, (entry,)),
         "remedy": _remedy(group, entry, verdict),
         "member": member.member_id if member else None,
@@ -308,12 +338,13 @@ def _rounded(rate: float | None) -> float | None:
 
 def _headline(item: Mapping[str, Any]) -> str:
     unknown_count = item["unknown_count"]
+    is_partial = item["total_lag_is_minimum"] and item["total_lag"] is not None
     at_least = "at least " if item.get("time_lag_is_minimum") else ""
     parts = [
         f"group {item['name']}",
         f"state {item['state']}",
         f"partitions {item['partition_count']}",
-        f"total lag {count_text(item['total_lag'])}",
+        f"total lag {'at least ' if is_partial else ''}{count_text(item['total_lag'])}",
         *(f"{label} {text}" for label, text in figure_texts(item).items()),
         *([f"{item['repartition_lag']:,} of it in repartition topics"] if item.get("repartition_lag") else []),
         *(
@@ -337,6 +368,6 @@ def _headline(item: Mapping[str, Any]) -> str:
             else []
         ),
     ]
-    verdict = f"{item['diagnosis'] or 'no lag verdict'}: {item['reason']}"
+    verdict = f"{state_of(item) or 'no lag verdict'}: {item['reason']}"
     remedy = f"; {item['remedy']}" if item["remedy"] else ""
     return f"{neutral(', '.join(parts))}\n{neutral(verdict + remedy)}\n"

@@ -8,10 +8,7 @@ consumer reads no further: records behind an open transaction are no lag yet. Th
 because a read_uncommitted consumer still has to read them, and the transaction is named. A partition without a commit
 has no lag, and neither has one whose end is unknown; both are None, never 0.
 
-Two things take a look at the records themselves (`admin/records/sample.py`), one Fetch per leader and a batch for each
-partition that lags: the age of the oldest unread record, and whether there is one at all, for what lies between the
-commit and the end may be nothing but control batches. `times` says when to look. Where the ages are not read, a
-`MarkerFilter` answers the second question alone, for any number of partitions.
+The age of the oldest unread record, and whether there is such a record at all, take a Fetch (`unread.py`).
 
 Share groups have no commits. They begin at a start offset, and newer clusters report their lag themselves, because
 records behind the start may be finished already. The leaders of logctl also report each partition's window. The
@@ -22,13 +19,13 @@ later bound, which gives the least that the time lag can be.
 
 from __future__ import annotations
 
-import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
+from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses, repartition_topics
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
@@ -40,18 +37,15 @@ from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, Metadata, refusal
-from logctl.common.durations import record_age_ms
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.markers import MarkerFilter, Position
-    from logctl.admin.records.sample import Span
     from logctl.admin.transactions.open import OpenTransaction
 
 TIME_LAG_PARTITIONS_MAX: Final = 200
-"""Up to this number of lagging partitions, the time lag is read by default."""
+"""The number of positions at which a sample reads the time lag by default."""
 
 Entries = dict[str, list[Any]]
 """Topic -> its partitions in the response."""
@@ -85,11 +79,23 @@ class PartitionLag(NamedTuple):
     window: ReportedWindow | None = None
     front_until: int | None = None
     given_up: GivenUp | None = None
+    record_bytes: int = 0
+    """The mean size of a record in the oldest unread batch; 0 if unknown."""
 
     @property
     def aged_offset(self) -> int:
         """Return the offset from which the first record gives the time lag."""
         return max(self.committed or 0, self.start or 0, self.front_until or 0)
+
+    @property
+    def is_unmeasured(self) -> bool:
+        """Return whether the lag is unknown in a partition that may hold records."""
+        return self.lag is None and (self.log_end is None or self.log_end != self.start)
+
+    @property
+    def may_be_markers(self) -> bool:
+        """Return whether the lag is small enough to consist of transaction markers, and no record was fetched."""
+        return self.oldest_offset is None and self.reported is None and 0 < (self.lag or 0) <= 2 and not self.lost
 
     @property
     def is_shared(self) -> bool:
@@ -178,15 +184,16 @@ def lag_of_groups(
     deadline: Deadline,
     *,
     times: bool | None = None,
-    markers: MarkerFilter | None = None,
+    without_markers: bool = False,
     topics: Collection[str] | None = None,
     keeps_all: bool = False,
 ) -> FoundGroups:
     """Return a GroupLag for each selected group.
 
-    `times`: whether to fetch records for the time lag; None does so if few partitions lag. `topics` limits the result
-    to these topics and the groups that read them; with `keeps_all` the other groups stay, without partitions. Raises
-    OperationFailed, with similar names, if none of the named groups exists.
+    `times`: whether to fetch records for the time lag; None fetches a limited number. `without_markers`: even without
+    `times`, transaction markers are no lag. `topics` limits the result to these topics and the groups that read them;
+    with `keeps_all` the other groups stay, without partitions. Raises OperationFailed, with similar names, if none of
+    the named groups exists.
     """
     coordinators = Coordinators(cluster)
     groups, failures = _groups(coordinators, selection, deadline)
@@ -194,7 +201,7 @@ def lag_of_groups(
     if topics is not None:
         metadata.restrict(topics)
     positions = positions_of(coordinators, groups, failures, deadline, metadata)
-    readers = {name: _readers(groups[name]) for name in positions}
+    readers = {name: owners_of(groups[name]) for name in positions}
     if topics is not None:
         positions, readers = _of_topics(positions, readers, set(topics))
         positions = {name: held for name, held in positions.items() if held or readers[name] or keeps_all}
@@ -207,13 +214,18 @@ def lag_of_groups(
     lags = [
         share_lag(groups[name], positions.pop(name), reports.get(name, NO_REPORT), ends)
         if groups[name].kind == SHARE
-        else _lag(groups[name], positions.pop(name), readers[name], ends, cluster, statuses.get(name, ()))
+        else consumer_lag(
+            groups[name], positions.pop(name), readers[name], ends, cluster.leaders, statuses.get(name, ())
+        )
         for name in sorted(positions)
     ]
-    timed = add_time_lag(cluster, lags, times, failures, deadline)
-    lags = _without_markers(cluster, lags, markers, deadline) if markers and timed is lags else timed
+    if times is not False or without_markers:
+        reader = TimeLagReader(0 if times is False else TIME_LAG_PARTITIONS_MAX)
+        unread = reader.read(cluster, unread_ends(lags), deadline, is_unlimited=bool(times))
+        failures.update(unread.failures if times else {})
+        lags = with_unread(lags, unread)
     if times is not False:
-        lags = _with_transactions(cluster, lags, deadline)
+        lags = with_transactions(cluster, lags, deadline)
     return FoundGroups(lags, failures, cluster.cluster_id)
 
 
@@ -252,7 +264,7 @@ def _is_empty(listed: GroupOverview) -> bool:
     return bool(listed.kind) and listed.state.lower() in IDLE_STATES
 
 
-def _readers(group: Group) -> dict[TopicPartition, Member]:
+def owners_of(group: Group) -> dict[TopicPartition, Member]:
     return {
         (topic, number): member
         for member in group.members
@@ -367,16 +379,17 @@ def _committed(entries: list[Any]) -> list[Any]:
 # -- both together -----------------------------------------------------------------------------------------------------
 
 
-def _lag(
+def consumer_lag(
     group: Group,
     topics: Entries,
     readers: Mapping[TopicPartition, Member],
     ends: Edges,
-    cluster: Cluster,
+    existing: Container[TopicPartition],
     statuses: tuple[TopologyStatus, ...],
 ) -> GroupLag:
+    """Return a group's lag in the partitions of `topics`, and in the `existing` partitions that it is assigned."""
     rows: list[PartitionLag] = []
-    without = by_topic(place for place in readers if place in cluster.leaders)
+    without = by_topic(place for place in readers if place in existing)
     for topic in sorted({*topics, *without}):
         offsets = _TopicOffsets(ends, topic)
         entries = topics.get(topic, ())
@@ -465,75 +478,7 @@ def _share_row(
     return row._replace(committed=begins, front_until=latest if lag != 0 and latest > begins else None)
 
 
-# -- the records themselves --------------------------------------------------------------------------------------------
-
-
-class OldestUnread(NamedTuple):
-    """The first record at a position. `timestamp_ms`: None if it has none, or one in the future. `read_all`: there is
-    no record to read before the end."""
-
-    timestamp_ms: int | None
-    offset: int | None
-    read_all: bool
-
-
-def add_time_lag(
-    cluster: Cluster, lags: list[GroupLag], times: bool | None, failures: dict[str, LogctlError], deadline: Deadline
-) -> list[GroupLag]:
-    """Return the lags with the timestamp of each oldest unread record. `times` is as in `lag_of_groups`. Errors are
-    added to `failures` only if `times` is True."""
-    ends = _unread_ends(lags, None if times else TIME_LAG_PARTITIONS_MAX) if times is not False else {}
-    if not ends:
-        return lags
-    first_records = oldest_unread(cluster, ends, failures if times else {}, deadline)
-    return _with_first_records(lags, first_records)
-
-
-def oldest_unread(
-    cluster: Cluster,
-    ends: Mapping[Position, int],
-    failures: dict[str, LogctlError],
-    deadline: Deadline,
-    *,
-    single_rounds: int = 0,
-) -> dict[Position, OldestUnread]:
-    """Return the first record between each position and its end. What cannot be read is left out, and joins the
-    failures. `single_rounds`: as for `glance`, in total."""
-    from logctl.admin.records.sample import Span, glance
-
-    first_records: dict[Position, OldestUnread] = {}
-    waves = [{position: Span(position[2], end) for position, end in ends.items()}]
-    while waves:
-        wave, left = _first_of_each(waves.pop())
-        seen = glance(cluster, wave, deadline, single_rounds=single_rounds)
-        single_rounds = max(0, single_rounds - max(map(len, cluster.by_leader(wave).values()), default=0))
-        for place, glanced in seen.found.items():
-            oldest = glanced.records[0].timestamp if glanced.records else -1
-            is_known = record_age_ms(oldest, int(time.time() * 1000)) is not None
-            nothing = not glanced.records and glanced.reached >= wave[place].end
-            offset = glanced.records[0].offset if glanced.records else None
-            first_records[(*place, wave[place].offset)] = OldestUnread(oldest if is_known else None, offset, nothing)
-        failures.update((f"{topic}-{number}", error) for (topic, number), error in seen.failures.items())
-        if left and not deadline.expired:
-            waves.append(left)
-    return first_records
-
-
-def _without_markers(
-    cluster: Cluster, lags: list[GroupLag], markers: MarkerFilter, deadline: Deadline
-) -> list[GroupLag]:
-    """Return the lags without the lag that consists only of transaction markers and aborted records."""
-    ends = {
-        (entry.topic, entry.partition, entry.aged_offset): entry.end
-        for group in lags
-        for entry in group.partitions
-        if entry.committed is not None and entry.end is not None and entry.end > entry.committed and not entry.is_shared
-    }
-    first_records = dict.fromkeys(markers.without_records(cluster, ends, deadline), OldestUnread(None, None, True))
-    return _with_first_records(lags, first_records) if first_records else lags
-
-
-def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
+def with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
     """Return the lags with the open transactions that hold records back, unless very many partitions are affected."""
     places = {(entry.topic, entry.partition) for group in lags for entry in group.partitions if entry.held_back}
     if not places or len(places) > TIME_LAG_PARTITIONS_MAX:
@@ -550,44 +495,3 @@ def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadlin
         )
         for group in lags
     ]
-
-
-def _unread_ends(lags: Iterable[GroupLag], at_most: int | None) -> dict[Position, int]:
-    """Return the end offset for each distinct position that lags, or nothing if there are more than `at_most`
-    positions."""
-    ends: dict[Position, int] = {}
-    for group in lags:
-        for entry in group.partitions:
-            if entry.lag and entry.committed is not None and entry.end is not None:
-                begin = entry.aged_offset
-                if begin < entry.end:
-                    ends[entry.topic, entry.partition, begin] = entry.end
-        if at_most is not None and len(ends) > at_most:
-            return {}
-    return ends
-
-
-def _first_of_each(spans: Mapping[Position, Span]) -> tuple[dict[TopicPartition, Span], dict[Position, Span]]:
-    """Split the spans into one span for each partition and the rest, because a Fetch can name a partition only once."""
-    wave: dict[TopicPartition, Span] = {}
-    left: dict[Position, Span] = {}
-    for (topic, number, begin), span in spans.items():
-        if (topic, number) in wave:
-            left[topic, number, begin] = span
-        else:
-            wave[topic, number] = span
-    return wave, left
-
-
-def _with_first_records(lags: list[GroupLag], records: Mapping[Position, OldestUnread]) -> list[GroupLag]:
-    return [lag._replace(partitions=tuple(_with_time_lag(entry, records) for entry in lag.partitions)) for lag in lags]
-
-
-def _with_time_lag(entry: PartitionLag, first_records: Mapping[Position, OldestUnread]) -> PartitionLag:
-    if not entry.lag or entry.committed is None:
-        return entry
-    oldest = first_records.get((entry.topic, entry.partition, entry.aged_offset))
-    if oldest is None:
-        return entry
-    read_all = oldest.read_all and entry.front_until is None
-    return entry._replace(oldest_ms=oldest.timestamp_ms, oldest_offset=oldest.offset, read_all=read_all)

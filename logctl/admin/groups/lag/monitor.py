@@ -1,64 +1,104 @@
-"""The lag of groups, looked at again and again: each look is judged by those before it."""
+"""Samples the lag of groups repeatedly, and gives the model what else it needs from the cluster."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Collection, Sequence
+from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
-from logctl.admin.groups.lag.measure import GroupLag, lag_of_groups
-from logctl.admin.groups.lag.window import JudgedGroup, Window
-from logctl.admin.groups.markers import MarkerFilter
+from logctl.admin.groups.lag.measure import TIME_LAG_PARTITIONS_MAX, GroupLag, lag_of_groups, with_transactions
+from logctl.admin.groups.lag.model import JudgedGroup, LagModel
+from logctl.admin.groups.lag.probes import ClusterProbes
+from logctl.admin.groups.lag.quotas import QuotaTracker
+from logctl.admin.groups.lag.rules import LagLimits
+from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.whole_topics import with_whole_topics
-from logctl.client.admin.group_kinds import SHARE
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
 
-if TYPE_CHECKING:
-    from logctl.admin.groups.commit_times import CommitTimes
+_PROBE_EVERY_S: Final = 10.0
+_RETRY_COMMITS_S: Final = 300.0
 
 
 class LagMonitor:
-    """Samples the lag of groups repeatedly, and judges each group by its samples. `looks`: how many were made.
-    `patience_s`: how long a partition may stand still before it counts as stalled; None: by the group's commit
-    interval. `topics`: as `lag_of_groups` has it."""
+    """Judges each group by its samples. `looks`: the number of samples. `topics`: as in `lag_of_groups`."""
 
     def __init__(
         self,
         wanted: GroupSelection,
-        patience_s: float | None = None,
+        limits: LagLimits | None = None,
         clock: Callable[[], float] = time.monotonic,
         topics: Collection[str] | None = None,
+        fetch_limit: int | None = None,
     ) -> None:
         self.looks = 0
-        self._wanted = wanted
-        self._window = Window(patience_s)
-        self._clock = clock
-        self._markers = MarkerFilter(clock)
-        self._topics = topics
-        self._commit_times: CommitTimes | None = None
+        self._wanted, self._clock, self._topics = wanted, clock, topics
+        self._model = LagModel(limits)
+        self._unread = TimeLagReader(fetch_limit or TIME_LAG_PARTITIONS_MAX, clock)
+        self.batch_jobs: Collection[str] = ()
+        """The groups that are not stopped while they have no members."""
+        self._quotas, self._has_quotas = QuotaTracker(), False
+        self._next_probe_s = 0.0
 
     def look(
-        self, cluster: Cluster, deadline: Deadline, times: bool | None = None, *, commit_times: bool = False
+        self, cluster: Cluster, deadline: Deadline, times: bool | None = None, *, of_faults: bool = False
     ) -> FoundGroups:
-        """Sample the lag of the groups, add the sample to the window, and return the sample. `times`: as
-        `lag_of_groups` has it. `commit_times`: learn the commit intervals in the first look too."""
-        lags = lag_of_groups(cluster, self._wanted, deadline, times=times, markers=self._markers, topics=self._topics)
-        lags = with_whole_topics(cluster, lags, deadline, self._topics)
-        self._window.add(self._clock(), lags.groups)
+        """Take a sample, and return it. `times`: whether to fetch the oldest unread records; None fetches a limited
+        number. `of_faults`: fetch none for the groups that kept up in the last sample, unless consumers have
+        quotas, which are compared with the sizes of records."""
+        try:
+            sample = lag_of_groups(cluster, self._wanted, deadline, times=False, topics=self._topics)
+            at_s = self._clock()
+            lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
+            ends = unread_ends(lags)
+            wanted = (
+                unread_ends(lag for lag in lags if not self._model.kept_up(lag))
+                if of_faults and not self._has_quotas
+                else ends
+            )
+            limit = deadline if times else deadline.at_most(deadline.left_s / 3)
+            unread = self._unread.read(cluster, ends, limit, () if times is False else wanted, bool(times))
+            lags = with_unread(lags, unread)
+            if times is not False:
+                lags = with_transactions(cluster, lags, deadline)
+        except LogctlError:
+            self.skip()
+            raise
+        if times and not of_faults:
+            sample.failures.update(unread.failures)
+        self.add(lags, at_s, now_ms())
+        self.probe(lags, ClusterProbes(cluster, deadline))
+        return sample._replace(groups=lags)
+
+    def add(self, lags: Sequence[GroupLag], at_s: float, wall_ms: int) -> None:
+        """Add a sample that was taken at `at_s` of the monitor's clock."""
+        self._model.add(at_s, lags, wall_ms)
         self.looks += 1
-        if self.looks > 1 or commit_times:
-            self._learn_intervals(cluster, lags.groups, deadline)
-        return lags
 
-    def _learn_intervals(self, cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> None:
-        if behind := [lag.group.name for lag in lags if lag.group.members and lag.total and lag.group.kind != SHARE]:
-            from logctl.admin.groups.commit_times import CommitTimes
+    def skip(self) -> None:
+        """Note that the cluster could not be read, so that this time does not count against the consumers."""
+        self._model.add(self._clock(), ())
 
-            self._commit_times = self._commit_times or CommitTimes(self._clock)
-            self._window.commit_intervals_s.update(self._commit_times.intervals_s(cluster, behind, deadline))
+    def probe(self, lags: Sequence[GroupLag], probes: ClusterProbes) -> None:
+        """Read what explains the lag in the latest sample. A group's earlier commits are read once."""
+        at_s, histories = self._clock(), self._model.histories
+        lagging = {name: history for name, history in histories.items() if history.standstills}
+        if names := [name for name, history in lagging.items() if not history.commits and history.retry_s <= at_s]:
+            commits = probes.recent_commits(names)
+            for name in names:
+                lagging[name].commits, lagging[name].retry_s = commits.get(name), at_s + _RETRY_COMMITS_S
+        standing = [history for history in lagging.values() if history.may_wait_for_cluster]
+        outages = probes.outages([history.lag.group.name for history in standing]) if standing else {}
+        for name, history in histories.items():
+            history.outage = outages.get(name)
+        running = [lag for lag in lags if lag.group.members and (lag.group.name in lagging or lag.total)]
+        if running and self.looks > 1 and at_s >= self._next_probe_s:
+            quotas = probes.consumer_quotas()
+            self._has_quotas, self._next_probe_s = bool(quotas), at_s + min(_PROBE_EVERY_S, self.looks)
+            self._quotas.add(at_s, [self._model.judge(lag) for lag in running if quotas], quotas, probes)
 
-    def judge(self, group: GroupLag) -> JudgedGroup:
-        """Return the verdicts on a group of the last look."""
-        return self._window.judge(group)
+    def judge(self, lag: GroupLag) -> JudgedGroup:
+        """Return the verdicts on a group of the latest sample."""
+        return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs))

@@ -16,6 +16,12 @@ Word = Literal[
 Level = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
 """The coarser scale that JSON and CSV give as the verdict: 'warning' stands for the seven mildest faults."""
 
+Progress = Literal[
+    "catching-up", "waiting", "between-runs", "lag-growing", "overdue", "never-committed", "stuck-partition",
+    "stuck-consumer", "restarting", "rebalancing",
+]  # fmt: skip
+"""What the consumer does, where that says more than the verdict."""
+
 _LEVELS: Final[Mapping[str | None, Level | None]] = {
     None: None, "ok": "ok", "rewinding": "rewinding", "stalled": "stalled", "stopped": "stopped",
     "window-full": "stalled", "not-ready": "stopped",
@@ -33,6 +39,11 @@ _REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
     "stalled": ("check the consumer's log, and the next record", "group peek GROUP --topic PARTITION"),
     "stopped": ("start the group's consumers", ""),
 }  # fmt: skip
+STALL_ADVICE: Final[Mapping[str | None, str]] = {
+    "never-committed": "check the consumer's log for an error at its first record, and whether it commits at all",
+    "rebalancing": "check the members' logs for crashes, and for polls that take longer than max.poll.interval.ms",
+}
+"""For the stalls in which the next record is unknown, or not at fault."""
 MORE_MEMBERS: Final = "add members, also beyond the number of partitions, or raise share.partition.max.record.locks"
 FEWER_REDELIVERIES: Final = (
     "check why the members release records; if jobs outlast their locks, raise share.record.lock.duration.ms"
@@ -55,6 +66,12 @@ def word_of(item: Mapping[str, Any]) -> str | None:
     """Return the word of a listed group or partition. Earlier recordings have only the level."""
     word: str | None = item.get("diagnosis") or item["verdict"]
     return word
+
+
+def state_of(item: Mapping[str, Any]) -> str | None:
+    """Return the word that tables show for a group or partition: its fault, or else its progress."""
+    word = word_of(item)
+    return item.get("progress") or word if word in ("ok", None) else word
 
 
 def remedy_of(word: Word | None, group: str, topic: str, partition: int, is_shared: bool = False) -> str | None:

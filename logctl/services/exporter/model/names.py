@@ -33,6 +33,21 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         (*_GROUP, "verdict"),
         "Always 1; the label gives the group's lag verdict, such as ok, blocked or stalled. Absent while unknown.",
     ),
+    "logctl_consumergroup_progress": (
+        (*_GROUP, "progress"),
+        "Always 1; the label says more than the verdict, such as catching-up or never-committed. Otherwise absent.",
+    ),
+    "logctl_consumergroup_catch_up_seconds": (_GROUP, "Estimated time until a group that is catching up has no lag."),
+    "logctl_consumergroup_quota_limited": (_GROUP, "1 while a quota holds the group back; otherwise absent."),
+    "logctl_consumergroup_partitions_without_commit": (
+        _GROUP_TOPIC,
+        "Partitions with records in which the group has no offset, and so no lag series; absent if there are none.",
+    ),
+    "logctl_consumergroup_lost_records": (_GROUP_TOPIC, "Records deleted before the group read them; absent if none."),
+    "logctl_consumergroup_expiry_seconds": (
+        _GROUP_TOPIC,
+        "Time until retention may delete unread records. Present only near that time, if the group does not keep up.",
+    ),
     "logctl_consumergroup_client_members": ((*_GROUP, "client_id"), "Number of the group's members per client id."),
     "kafka_consumergroup_current_offset": (_GROUP_PARTITION, "The group's committed offset in the partition."),
     "kafka_consumergroup_current_offset_sum": (_GROUP_TOPIC, "Sum of the group's committed offsets in the topic."),

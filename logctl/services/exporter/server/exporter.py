@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from collections.abc import Mapping
 
@@ -23,12 +22,11 @@ from logctl.services.exporter.server.group_families import (
     lag_families,
     member_families,
     time_lag_families,
-    verdict_family,
 )
 from logctl.services.exporter.server.health import TimedHealth
 from logctl.services.exporter.server.reading import ClusterReading
 from logctl.services.exporter.server.share_families import share_families, streams_families
-from logctl.services.exporter.server.verdicts import VerdictTracker
+from logctl.services.exporter.server.verdicts import verdict_families
 
 
 class ClusterExporter:
@@ -38,7 +36,6 @@ class ClusterExporter:
         self._errors: Counter[str] = Counter()
         self._complete_s: dict[str, float] = {}
         self._lines = PartitionLines()
-        self._verdicts = VerdictTracker()
         self._topics: Mapping[str, Topic] = {}
         self._topic_families: list[Family] = []
         self._sized: TimedHealth | None = None
@@ -58,8 +55,7 @@ class ClusterExporter:
             found += offset_families(reading.topics, reading.ends, lines)
         if reading.commits is not None and reading.lags is not None:
             found += member_families(reading.commits.groups) + lag_families(reading.lags, reading.unread, lines)
-            verdicts = self._verdicts.verdicts(time.monotonic(), reading.commits.groups, reading.lags, reading.unread)
-            found.append(verdict_family(verdicts))
+            found += verdict_families(reading.judged, reading.retention, int(reading.began_s * 1000))
             found += share_families(reading.lags.shares, reading.commits.dead_letter_topics)
             found += streams_families(reading.commits.groups, reading.commits.statuses)
         if reading.lags is not None and TIME_LAG in reading.parts:

@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
+from logctl.admin.groups.lag.unread import UnreadRecords
 from logctl.admin.groups.markers import Position
 from logctl.client.admin.group_kinds import Group
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family
 from logctl.services.exporter.server.group_offsets import GroupLags, TopicLag
-from logctl.services.exporter.server.time_lag import UnreadRecords
 
 MOST_CLIENT_IDS: Final = 10
 OTHER_CLIENTS: Final = "(other)"
@@ -59,9 +59,11 @@ def time_lag_families(
     """The largest age of a group is absent if one of its ages is."""
     unread = unread or _NOTHING_READ
     known_s: dict[Position | None, float] = {
-        position: max(0, now_ms - timestamp_ms) / 1000 for position, timestamp_ms in unread.timestamps_ms.items()
+        position: max(0, now_ms - record.timestamp_ms) / 1000
+        for position, record in unread.records.items()
+        if record.timestamp_ms is not None
     }
-    measured = {topic for topic, _, _ in unread.timestamps_ms}
+    measured, undated = {topic for topic, _, _ in unread.records}, unread.records.keys() - known_s.keys()
     ages, largest = family("logctl_consumergroup_lag_seconds"), family("logctl_consumergroup_max_lag_seconds")
     without_timestamp = family("logctl_consumergroup_partitions_without_timestamp")
     for group, topics in lags.by_group.items():
@@ -75,18 +77,11 @@ def time_lag_families(
                 of_group += ages_s
             else:
                 of_group.append(None)
-            if unread.without_timestamp:
-                without_timestamp.add(len(unread.without_timestamp.intersection(lag.positions)) or None, group, topic)
+            if undated:
+                without_timestamp.add(len(undated.intersection(lag.positions)) or None, group, topic)
         if of_group and None not in of_group:
             largest.add(max(filter(None, of_group), default=0), group)
     return [ages, largest, without_timestamp]
-
-
-def verdict_family(verdicts: Mapping[str, str]) -> Family:
-    rows = family("logctl_consumergroup_verdict")
-    for group, word in verdicts.items():
-        rows.add(1, group, word)
-    return rows
 
 
 def without_markers(lag: TopicLag, unread: UnreadRecords | None) -> list[int | None]:

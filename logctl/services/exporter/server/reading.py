@@ -11,24 +11,33 @@ leaves its field empty and its errors in `failures`; nothing of an earlier readi
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Final, TypeVar
 
+from logctl.admin.causes.evidence import RetentionRules
+from logctl.admin.causes.mutes import batch_jobs
+from logctl.admin.causes.retention import read_retention
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.model import JudgedGroup
+from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag.probes import ClusterProbes
+from logctl.admin.groups.lag.unread import TimeLagReader, UnreadRecords, with_unread
 from logctl.admin.nodes.health import unanswered
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition, edges
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import Declined, LogctlError, Unreachable
 from logctl.services.exporter.model.scope import GROUPS, HEALTH, METADATA, OFFSETS, SIZES, TIME_LAG, ExportScope
 from logctl.services.exporter.server.group_offsets import GroupCommits, GroupLags, lags_of, read_commits
 from logctl.services.exporter.server.health import HealthReader, TimedHealth
-from logctl.services.exporter.server.time_lag import TimeLagReader, UnreadRecords
+from logctl.services.exporter.server.verdicts import sample_of
 from logctl.services.exporter.server.worker import ClusterWorker, PendingRead
 
 T = TypeVar("T")
@@ -55,6 +64,8 @@ class ClusterReading:
     commits: GroupCommits | None = None
     lags: GroupLags | None = None
     unread: UnreadRecords | None = None
+    judged: Sequence[JudgedGroup] = ()
+    retention: Mapping[str, RetentionRules] = field(default_factory=dict)
     health: TimedHealth | None = None
     failures: dict[str, list[LogctlError]] = field(default_factory=dict)
 
@@ -84,6 +95,7 @@ class ClusterReader:
         self._topic_worker, self._group_worker, self._health_worker = self._workers
         self._health_session = sessions[-1]
         self._time_lag = TimeLagReader(scope.fetch_limit if TIME_LAG in scope.parts else 0)
+        self._groups = LagMonitor(GroupSelection())
         self._health = HealthReader(scope.parts)
         self._topics: Mapping[str, Topic] = {}
 
@@ -110,6 +122,8 @@ class ClusterReader:
             self._read_with_health(reading, reading.metadata, deadline)
         else:
             self._read_offsets(reading, deadline)
+        if reading.commits is None:
+            self._groups.skip()
         reading.duration_s = deadline.elapsed_s
         return reading
 
@@ -163,6 +177,24 @@ class ClusterReader:
                 lambda cluster, limit: self._time_lag.read(cluster, lags.ends, limit), deadline.left_s
             )
             reading.note(TIME_LAG, reading.unread.failures)
+        self._judge(reading, reading.commits, lags, deadline)
+
+    def _judge(self, reading: ClusterReading, commits: GroupCommits, lags: GroupLags, deadline: Deadline) -> None:
+        counts = Counter({name: len(topic.partitions) for name, topic in reading.topics.items()})
+        sample = sample_of(commits, lags, counts, reading.ends)
+        sample = with_unread(sample, reading.unread) if reading.unread else sample
+        self._groups.add(sample, time.monotonic(), now_ms())
+        with suppress(LogctlError):  # as for a failure of a single probe
+            self._group_worker.run(
+                lambda cluster, limit: self._groups.probe(sample, ClusterProbes(cluster, limit)), deadline.left_s
+            )
+        if reading.unread and (topics := {topic for topic, _, _ in reading.unread.records}):
+            with reading.step(TIME_LAG):
+                reading.retention = self._topic_worker.run(
+                    lambda cluster, limit: read_retention(cluster, topics, limit), deadline.left_s
+                )
+        self._groups.batch_jobs = batch_jobs(reading.metadata.cluster_id if reading.metadata else None, now_ms())
+        reading.judged = [self._groups.judge(lag) for lag in sample]
 
     def _pruned(self, work: Callable[[Cluster, Deadline], T]) -> Callable[[Cluster, Deadline], T]:
         def run(cluster: Cluster, deadline: Deadline) -> T:

@@ -75,7 +75,8 @@ def test_the_age_of_a_lag_costs_one_batch_for_each_partition(folder: Path, tmp_p
     assert len(metrics.select("logctl_consumergroup_lag_seconds")) == 4
     assert metrics.value("logctl_broker_logs_size_bytes", broker="1") == metrics.total("logctl_topic_size_bytes")
     batch_bytes = metrics.value("logctl_topic_size_bytes", topic="orders") / 40
-    assert metrics.value("logctl_exporter_fetched_bytes_total") == 4 * batch_bytes
+    commits_bytes = metrics.value("logctl_topic_size_bytes", topic="__consumer_offsets")
+    assert metrics.value("logctl_exporter_fetched_bytes_total") == 4 * batch_bytes + commits_bytes
 
 
 def test_missing_rights_leave_out_their_parts(folder: Path, tmp_path: Path) -> None:

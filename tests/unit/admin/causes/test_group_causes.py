@@ -31,7 +31,7 @@ from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 
 
 def test_a_stalled_group_leads_to_its_record():
-    [cause] = causes(backlogs=[backlog("stalled")])
+    [cause] = causes(backlogs=[backlog("stalled", progress="stuck-partition")])
     assert cause["detail"] == "at orders:1 offset 5,078, 1,000 records unread (+4/s)"
     assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
     assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
@@ -41,7 +41,9 @@ def test_a_stalled_group_leads_to_its_record():
 @pytest.mark.parametrize(("word", "start"), [("stopped", 0), ("stalled", 0), ("stopped", 5100)])
 def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
     member = MEMBER if word == "stalled" else None
-    [cause] = causes(backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start)])
+    [cause] = causes(
+        backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start, still_s=300)]
+    )
     assert commands(cause)[0] == "sql query describe CSAS_BIG_1A2B3C"
     assert not any("reset" in text or "skip" in text for text in (cause["hint"], *commands(cause)))
 
@@ -54,29 +56,37 @@ def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
 
 
 def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
-    [cause] = causes(backlogs=[backlog("stalled", offset=5079)])
+    [cause] = causes(backlogs=[backlog("stalled", progress="restarting", offset=5079)])
     assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
-    assert labels(causes(backlogs=[backlog("stalled", offset=None)])[0]) == ["show the next unread record"]
+    assert labels(causes(backlogs=[backlog("stalled", progress="restarting", offset=None)])[0]) == [
+        "show the next unread record"
+    ]
+
+
+@pytest.mark.parametrize(
+    "group",
+    [backlog("stopped", member=None), backlog(None, progress="overdue"), backlog("stalled", progress="stuck-consumer")],
+)
+def test_no_skip_is_offered_while_the_record_may_be_good(group):
+    assert labels(causes(backlogs=[group])[0]) == ["show the next unread record"]
 
 
 def test_a_group_name_stays_one_argument():
-    [cause] = causes(backlogs=[backlog("stopped", name="--all; rm x", member=None)])
+    [cause] = causes(backlogs=[backlog("stalled", name="--all; rm x", still_s=300)])
     assert shlex.split(commands(cause)[1])[-2:] == ["--", "--all; rm x"]
 
 
 @pytest.mark.parametrize(
     ("group", "expected"),
     [
-        (backlog(None, rates=(None, None)), [("info", "Group fraud may be stalled")]),
-        (backlog(None, age_ms=1000, rates=(None, None)), []),
-        (backlog(None, age_ms=60_000, rates=(None, None)), []),
-        (backlog("stalled", age_ms=1000), []),
-        (backlog("falling-behind", rates=(3.0, 4.0)), [("info", "Group fraud is falling behind")]),
+        (backlog(None, progress="overdue"), [("info", "Group fraud may be stalled")]),
+        (backlog(None, rates=(None, None)), []),
+        (backlog("falling-behind", rates=(3.0, 4.0)), [("warning", "Group fraud is falling behind")]),
         (backlog("unsubscribed", start=5100), [("info", "Group fraud is unsubscribed from orders")]),
-        (backlog("behind", rates=(3.0, 4.0)), []),
+        (backlog("behind", rates=(3.0, 4.0)), [("info", "Group fraud stays behind")]),
         (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
         (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
-        (backlog("stopped")._replace(rebalancing=True), [("warning", "Group fraud is stalled")]),
+        (backlog("stalled", progress="rebalancing"), [("warning", "Group fraud keeps rebalancing")]),
         (backlog("stopped"), []),
         (backlog("behind", start=5100), [("critical", "Group fraud has lost unread records")]),
     ],
@@ -114,7 +124,9 @@ def test_the_remedy_for_a_group_leaves_no_short_retention_in_place():
 
 def test_a_group_that_gains_on_retention_loses_nothing():
     group = backlog("behind", age_ms=22 * HOUR_MS, rates=(5.0, 4.0))
-    assert causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}) == []
+    assert titles(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}) == [
+        "Group fraud stays behind"
+    ]
 
 
 def test_many_groups_are_merged():

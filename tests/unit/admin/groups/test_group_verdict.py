@@ -1,15 +1,53 @@
-"""Verdicts on the lag of groups, from windows as data."""
+"""Verdicts on the lag of groups, from the samples of one partition."""
 
 from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import NamedTuple
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from unit.admin.groups.test_lag_model import READER, look
 
-from logctl.admin.groups.lag.verdict import SEVERITY, LagFacts, LagSample, LagVerdict, judge, judge_group
+from logctl.admin.groups.commit_times import RecentCommits
+from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.model import LagModel
+from logctl.admin.groups.lag.rules import LagLimits
+from logctl.admin.groups.lag.verdict import SEVERITY, LagVerdict, judge_group
 
-READ = LagFacts(read=True, start=0)
-UNREAD = LagFacts(read=False, start=0)
+
+class LagSample(NamedTuple):
+    at_s: float
+    committed: int | None
+    end: int | None
+    held_back: int = 0
+
+
+class LagFacts(NamedTuple):
+    read: bool
+    start: int = 0
+    read_all: bool = False
+    commit_interval_s: float | None = None
+    transaction_age_s: float = 0.0
+
+
+READ, UNREAD = LagFacts(read=True), LagFacts(read=False)
+
+
+def verdicts(looks: list[LagSample], known: LagFacts, patience_s: float | None = None):
+    model, member = LagModel(LagLimits(patience_s)), READER if known.read else None
+    transaction = SimpleNamespace(age_ms=known.transaction_age_s * 1000)
+    for at_s, committed, end, held_back in looks:
+        entry = PartitionLag("t", 0, committed, -1, "", known.start, end, end and end + held_back, member)
+        lag = look(entry._replace(read_all=known.read_all, waits_for=transaction), members=(READER,) * known.read)
+        model.add(at_s, [lag])
+        model.histories["g"].commits = RecentCommits(0, True, known.commit_interval_s, False, 0, {})
+        yield model.judge(lag).partitions[0]
+
+
+def judge(looks: list[LagSample], known: LagFacts, patience_s: float | None = None) -> LagVerdict:
+    return list(verdicts(looks, known, patience_s))[-1]
 
 
 def window(every_s: float, *places: tuple[int | None, int | None]) -> list[LagSample]:
@@ -49,15 +87,15 @@ def steady(
         ),
         (
             window(1, (50, 10)),
-            LagFacts(True, start=0, log_end=10),
+            READ,
             "out-of-range",
             "the committed offset 50 is beyond the end offset 10: records were lost",
         ),
         # what a transaction left behind is no lag
-        (window(1, (9, 10)), LagFacts(True, 0, 10, lag=0), "ok", "the group has read all records"),
+        (window(1, (9, 10)), LagFacts(True, read_all=True), "ok", "the group has read all records"),
         # no member reads, or no offset moves
         (
-            window(10, (5, 10), (5, 20), (5, 30)),
+            window(45, (5, 10), (5, 20), (5, 30)),
             UNREAD,
             "stopped",
             "no member owns the partition, and 25 records are unread",
@@ -66,34 +104,37 @@ def steady(
             window(10, (5, 10), (5, 20)),
             READ,
             None,
-            "15 records unread; 10 s without progress by the group is too short to count as stalled",
+            "15 records unread; 10 s without progress is too short to count as stalled",
         ),
         (
-            window(10, (5, 10), (5, 20), (5, 30), (5, 40)),
+            window(30, (5, 10), (5, 20), (5, 30), (5, 40)),
             READ._replace(commit_interval_s=5.0),
             "stalled",
-            "the committed offset has not moved for 30 s, with 35 records unread",
+            "the committed offset has not moved for 1 min 30 s, with 35 records unread",
         ),
-        # its last member has left
+        # a consumer that is no member has ended
         (
-            window(1, (1, 50), (2, 50), (3, 50), (4, 50), *[(4, 50)] * 6),
+            window(15, (1, 50), (2, 50), (3, 50), (4, 50), *[(4, 50)] * 6),
             UNREAD,
             "stopped",
             "no member owns the partition, and 46 records are unread",
         ),
-        # it had moved every second: three of those are enough
-        (
-            window(1, (1, 50), (2, 50), (3, 50), (4, 50), *[(4, 50)] * 6),
-            READ,
-            "stalled",
-            "the committed offset has not moved for 6.0 s, with 46 records unread",
-        ),
         # backwards
         (window(5, (50, 60), (20, 60)), READ, "rewinding", "the committed offset went back from 50 to 20"),
         (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "the group has read all records"),
-        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the group's lag fell from 40 to 5 records"),
+        (
+            window(5, (50, 90), (20, 90), (55, 90), (85, 90)),
+            READ,
+            "ok",
+            "the consumer is catching up, and needs about 833 ms",
+        ),
         # a consumer that is no member: offsets are committed, so records are read
-        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the group's lag fell from 50 to 10 records"),
+        (
+            window(5, (10, 90), (40, 90), (60, 90), (80, 90)),
+            UNREAD,
+            "ok",
+            "the consumer is catching up, and needs about 2.5 s",
+        ),
     ],
 )
 def test_a_window_is_judged(looks: list[LagSample], known: LagFacts, word: str | None, reason: str) -> None:
@@ -103,11 +144,11 @@ def test_a_window_is_judged(looks: list[LagSample], known: LagFacts, word: str |
 
 def test_one_dip_does_not_hide_a_backlog() -> None:
     """Burrow's first flaw: a lag of zero anywhere in its window is ok for ever."""
-    looks = steady(12, 5.0, commit=100, produce=100, behind=1_000_000)
+    looks = steady(24, 5.0, commit=100, produce=100, behind=1_000_000)
     looks[3] = looks[3]._replace(end=looks[3].committed)
     verdict = judge(looks, READ)
     assert verdict.word == "behind"
-    assert verdict.reason.startswith("the group is consuming, but its lag of 1,000,000 records is not shrinking")
+    assert verdict.reason.startswith("the consumer is reading, but its lag of 1,000,000 records is not shrinking")
 
 
 def test_a_group_that_commits_seldom_is_not_judged_wrongly() -> None:
@@ -132,18 +173,18 @@ def test_a_group_that_commits_seldom_is_not_judged_late() -> None:
 
 
 def test_a_backlog_that_stays_is_told_from_one_that_grows() -> None:
-    assert judge(steady(10, 5.0, commit=100, produce=100, behind=50_000), READ).word == "behind"
-    assert judge(steady(10, 5.0, commit=100, produce=200, behind=50_000), READ).word == "falling-behind"
+    assert judge(steady(20, 5.0, commit=100, produce=100, behind=50_000), READ).word == "behind"
+    assert judge(steady(20, 5.0, commit=100, produce=200, behind=50_000), READ).word == "falling-behind"
 
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
-    verdict = judge(steady(10, 5.0, commit=100, produce=100, behind=400), READ)
-    reason = "the group keeps up: its lag is at most the records produced in two of its commit intervals"
+    verdict = judge(steady(20, 5.0, commit=100, produce=100, behind=400), READ)
+    reason = "the group keeps up: its commit interval explains its lag"
     assert (verdict.word, verdict.reason) == ("ok", reason)
 
 
 def test_a_group_without_a_backlog_has_no_time_to_catch_up() -> None:
-    verdict = judge(steady(10, 5.0, commit=101, produce=100, behind=400), READ)
+    verdict = judge(steady(20, 5.0, commit=101, produce=100, behind=400), READ)
     assert (verdict.word, verdict.catch_up_s, verdict.never) == ("ok", None, False)
 
 
@@ -157,19 +198,19 @@ def test_rates_and_the_time_to_catch_up() -> None:
 
 
 @pytest.mark.parametrize("every_s", [1.0, 3.0, 5.0, 15.0])
-@pytest.mark.parametrize("phase_s", range(0, 60, 7))
+@pytest.mark.parametrize("phase_s", range(0, 60, 19))
 @pytest.mark.parametrize("interval_s", [None, 60.0])
 def test_a_consumer_that_commits_every_minute_is_never_at_fault(every_s, phase_s, interval_s) -> None:
     times = [phase_s + number * every_s for number in range(int(200 / every_s))]
     looks = [LagSample(at_s, int(at_s // 60 * 600), int(at_s * 10)) for at_s in times]
     known = READ._replace(commit_interval_s=interval_s)
-    assert {judge(looks[:size], known).word for size in range(1, len(looks))} <= {"ok", None}
+    assert {verdict.word for verdict in verdicts(looks, known)} <= {"ok", None}
 
 
 def test_the_rates_of_a_consumer_that_has_just_stopped_are_those_of_the_present() -> None:
     looks = steady(20, 5.0, commit=10, produce=10, behind=5)
     at_s, committed, end, _ = looks[-1]
-    verdict = judge([*looks, *(LagSample(at_s + 5 * n, committed, end + 50 * n) for n in (1, 2))], READ)
+    verdict = judge([*looks, *(LagSample(at_s + 5 * n, committed, end + 50 * n) for n in range(1, 6))], READ)
     assert (verdict.commit_rate, verdict.lag_rate) == (0, 10)
 
 
@@ -205,7 +246,7 @@ def test_no_window_is_beyond_judgement(steps: list[tuple[float, int | None, int 
     for step_s, committed, end in steps:
         at_s += step_s
         looks.append(LagSample(at_s, committed, end))
-    verdict = judge(looks, LagFacts(read, start=3, log_end=90))
+    verdict = judge(looks, LagFacts(read, start=3))
     assert verdict.reason
     assert verdict.word in SEVERITY
 

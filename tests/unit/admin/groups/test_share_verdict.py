@@ -10,7 +10,7 @@ import pytest
 from logctl.admin.groups.lag.alerts import alerts
 from logctl.admin.groups.lag.listing import group_item
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, share_lag
-from logctl.admin.groups.lag.window import Window
+from logctl.admin.groups.lag.model import LagModel
 from logctl.client.admin.group_kinds import NOWHERE, SHARE, Group, Member
 from logctl.client.admin.share_windows import ReportedWindow, ShareReport, StoredFront
 
@@ -24,7 +24,7 @@ def queue(start, lag, end, window=None, *, members=(WORKER,), first=0, stable=No
 
 
 def item_after(look, span_s=200, every_s=5):
-    window = Window()
+    window = LagModel()
     for at_s in range(0, span_s + 1, every_s):
         window.add(at_s, [last := look(at_s)])
     return group_item(window.judge(last), 0, False)
@@ -152,7 +152,7 @@ def test_three_seconds_show_a_window_that_several_records_hold():
 
 @pytest.mark.parametrize("seed", range(20))
 def test_a_group_that_finishes_its_jobs_in_any_order_within_seconds_is_always_ok(seed):
-    chance, window, done_s = random.Random(seed), Window(), []
+    chance, window, done_s = random.Random(seed), LagModel(), []
     for at_s in range(300):
         done_s += [at_s + chance.uniform(0, 4) for _ in range(chance.randint(5, 20))]
         unfinished = [offset for offset, end_s in enumerate(done_s) if end_s > at_s]

@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import ClusterTarget
 from logctl.admin.groups.lag import measure as lags
 from logctl.admin.groups.lag.listing import group_item
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.window import Window
+from logctl.admin.groups.lag.model import LagModel
 from logctl.admin.groups.streams_status import statuses_of
 from logctl.cli.shell.session import connected
 from logctl.client.admin.group_kinds import NOWHERE, STREAMS, Group, Member
@@ -51,7 +51,7 @@ def test_a_ready_group_may_merge_unequal_topics_but_shows_an_old_topology():
 
 
 def item_of(lag):
-    window = Window()
+    window = LagModel()
     window.add(0, [lag])
     return group_item(window.judge(lag), 0, False)
 

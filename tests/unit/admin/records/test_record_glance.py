@@ -60,7 +60,7 @@ def test_what_did_not_fit_is_asked_again_in_front_and_with_more_room() -> None:
 
     with leader(answer) as (cluster, asked):
         seen = glance(cluster, {("t", number): Span(10, 50) for number in range(3)}, Deadline(10.0))
-    assert asked == [[0, 1, 2], [2]]
+    assert asked == [[0, 1, 2], [2], [2], [2]]
     assert [seen.found["t", number].records[0].value for number in range(3)] == [b"v10"] * 3
 
 

@@ -15,6 +15,7 @@ from support.ports import free_port
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.unread import TimeLagReader
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
 from logctl.client.connections import Client, parse_addresses
@@ -27,7 +28,6 @@ from logctl.services.exporter.model.scope import name_filter
 from logctl.services.exporter.server import worker
 from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families
 from logctl.services.exporter.server.group_offsets import GroupCommits, lags_of
-from logctl.services.exporter.server.time_lag import TimeLagReader
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_positions_that_have_not_moved_are_fetched_first_and_then_the_largest_la
         def measured(*offsets: int) -> tuple[list[int], int]:
             ends = {("t", number, offset): 9 for number, offset in enumerate(offsets)}
             unread = reader.read(cluster, ends, Deadline(60))
-            return sorted(number for _, number, _ in unread.timestamps_ms), unread.unmeasured
+            return sorted(number for _, number, _ in unread.records), unread.unmeasured
 
         assert measured(8, 1, 2, 0, 2) == ([1, 3], 3)
         assert measured(8, 1, 4, 5, 3) == ([0, 1, 4], 2)

@@ -1,4 +1,4 @@
-"""Looks at the lag of groups, kept from one to the next."""
+"""The model of groups, from samples as data."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.groups.commit_times import commit_intervals_s
+from logctl.admin.groups.commit_times import LoggedCommit, summary_of
 from logctl.admin.groups.lag.listing import catch_up_text
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.window import Window
+from logctl.admin.groups.lag.model import LagModel
+from logctl.admin.groups.lag.rules import LagLimits
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
-from logctl.wire.stored.offset_commit import OffsetCommitKey
 
 READER = Member("m-1", None, "desk", "/h", {"t": (0, 1)})
 
@@ -27,65 +27,57 @@ def look(*rows: PartitionLag, name: str = "g", members: tuple[Member, ...] = (RE
 
 
 def test_a_second_look_gives_rates_by_partition() -> None:
-    window = Window()
-    window.add(10.0, [look(row(0, 10, 50), row(1, 5, 5))])
-    assert window.judge(look(row(0, 10, 50), row(1, 5, 5))).verdict.commit_rate is None
+    model = LagModel()
+    model.add(10.0, [look(row(0, 10, 50), row(1, 5, 5))])
+    assert model.judge(look(row(0, 10, 50), row(1, 5, 5))).verdict.commit_rate is None
     now = look(row(0, 30, 60), row(1, 5, 5))
-    window.add(20.0, [now])
-    judged = window.judge(now)
+    model.add(20.0, [now])
+    judged = model.judge(now)
     assert [verdict.commit_rate for verdict in judged.partitions] == [2.0, 0.0]
     assert [verdict.produce_rate for verdict in judged.partitions] == [1.0, 0.0]
     assert (judged.verdict.commit_rate, judged.partitions[0].catch_up_s) == (2.0, 30.0)
 
 
 def test_partitions_that_come_later_have_a_window_of_their_own() -> None:
-    window = Window()
-    window.add(0.0, [look(row(1, 5, 5))])
+    model = LagModel()
+    model.add(0.0, [look(row(1, 5, 5))])
     now = look(row(0, 1, 9), row(1, 7, 7))
-    window.add(10.0, [now])
-    judged = window.judge(now)
+    model.add(10.0, [now])
+    judged = model.judge(now)
     assert [verdict.commit_rate for verdict in judged.partitions] == [None, 0.2]
 
 
-def test_a_group_that_was_away_begins_anew() -> None:
-    window = Window()
-    window.add(0.0, [look(row(0, 5, 9))])
-    window.add(10.0, [])
+def test_the_time_in_which_a_group_could_not_be_read_is_no_stall() -> None:
+    model = LagModel()
+    model.add(0.0, [look(row(0, 5, 9))])
+    model.add(10.0, [])
     now = look(row(0, 5, 9))
-    window.add(60.0, [now])
-    assert window.judge(now).verdict.word is None
-
-
-def test_old_looks_are_dropped() -> None:
-    window = Window(patience_s=2.0, looks=3)
-    for number in range(10):
-        now = look(row(0, 100 if number else 900, 1000))
-        window.add(float(number), [now])
-    assert window.judge(now).partitions[0].commit_rate == 0
-    assert window.judge(now).partitions[0].word == "stalled", "what went back has left the window"
+    model.add(200.0, [now])
+    assert model.judge(now).verdict.word is None
 
 
 def test_a_member_with_an_unreadable_assignment_may_read_any_partition() -> None:
     secretive = Member("m-1", None, "desk", "/h", None)
-    window = Window()
+    model = LagModel()
     now = look(row(0, 5, 9, None), members=(secretive,))
-    window.add(0.0, [now])
-    assert window.judge(now).verdict.word is None
+    model.add(0.0, [now])
+    assert model.judge(now).verdict.word is None
     alone = look(row(0, 5, 9, None), members=())
-    assert window.judge(alone).verdict.word == "stopped"
+    model.add(1.0, [alone])
+    assert model.judge(alone).verdict.word == "stopped"
 
 
 @pytest.mark.parametrize("state", ["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"])
 def test_a_rebalancing_group_is_not_stopped_but_stalls_if_the_rebalance_lasts(state) -> None:
     stable = look(row(0, 5, 9, None), members=(READER._replace(assignment={}),))
     rebalancing = stable._replace(group=stable.group._replace(state=state))
-    window = Window(patience_s=30.0)
-    window.add(0.0, [rebalancing])
-    assert window.judge(rebalancing).verdict.word is None
-    window.add(30.0, [rebalancing])
-    assert window.judge(rebalancing).verdict.word == "stalled"
-    window.add(31.0, [stable])
-    assert window.judge(stable).verdict.word == "stopped"
+    model = LagModel(LagLimits(30.0))
+    model.add(0.0, [rebalancing])
+    assert model.judge(rebalancing).verdict.word is None
+    model.add(30.0, [rebalancing])
+    assert model.judge(rebalancing).verdict.word == "stalled"
+    model.add(31.0, [stable])
+    assert model.judge(stable).verdict.word == "stopped"
 
 
 @pytest.mark.parametrize(
@@ -96,32 +88,32 @@ def test_a_rebalancing_group_is_not_stopped_but_stalls_if_the_rebalance_lasts(st
 def test_between_cooperative_rounds_a_partition_of_a_subscribed_topic_is_not_stopped(metadata, word) -> None:
     member = READER._replace(assignment={}, entry=SimpleNamespace(member_metadata=metadata))
     now = look(row(0, 5, 9, None), members=(member,))
-    window = Window()
-    window.add(0.0, [now])
-    assert window.judge(now).verdict.word == word
+    model = LagModel()
+    model.add(0.0, [now])
+    assert model.judge(now).verdict.word == word
 
 
 def test_a_rebalancing_group_whose_last_member_left_is_stopped() -> None:
     empty = look(row(0, 5, 9, None), members=())
     now = empty._replace(group=empty.group._replace(state="PreparingRebalance"))
-    window = Window()
-    window.add(0.0, [now])
-    assert window.judge(now).verdict.word == "stopped"
+    model = LagModel()
+    model.add(0.0, [now])
+    assert model.judge(now).verdict.word == "stopped"
 
 
 def test_no_commit_is_not_a_position_of_zero() -> None:
-    window = Window()
-    window.add(0.0, [look(row(0, None, 9))])
+    model = LagModel()
+    model.add(0.0, [look(row(0, None, 9))])
     now = look(row(0, 4, 9))
-    window.add(10.0, [now])
-    assert window.judge(now).partitions[0].commit_rate is None
+    model.add(10.0, [now])
+    assert model.judge(now).partitions[0].commit_rate is None
 
 
 def judged_after(*looks: GroupLag, every_s: float = 5.0):
-    window = Window(patience_s=30.0)
+    model = LagModel(LagLimits(30.0))
     for number, found in enumerate(looks):
-        window.add(number * every_s, [found])
-    return window.judge(looks[-1]).verdict
+        model.add(number * every_s, [found])
+    return model.judge(looks[-1]).verdict
 
 
 def empty(committed: int, end: int) -> GroupLag:
@@ -137,22 +129,22 @@ def test_a_stable_offset_that_was_read_after_the_end_is_no_open_transaction() ->
 
 
 def test_a_partition_stays_still_when_the_last_member_expires() -> None:
-    window = Window()
+    model = LagModel(LagLimits(30.0))
     for number in range(8):
-        window.add(number * 5.0, [look(row(0, 7, 50 + 150 * number), row(1, number, 50))])
-    now = look(row(0, 7, 1250, None), row(1, 9, 50, None), members=())
-    window.add(40.0, [now])
-    stuck, other = window.judge(now).partitions
-    assert (stuck.word, stuck.still_s, stuck.produce_rate, other.word) == ("stopped", 40.0, 30.0, "stopped")
+        model.add(number * 5.0, [look(row(0, 7, 50 + 150 * number), row(1, 9, 9))])
+    now = look(row(0, 7, 1250, None), row(1, 9, 9, None), members=())
+    model.add(40.0, [now])
+    stuck, other = model.judge(now).partitions
+    assert (stuck.word, stuck.still_s, stuck.produce_rate, other.word) == ("stopped", 40.0, 30.0, "ok")
 
 
 def test_a_group_with_a_stalled_partition_never_catches_up() -> None:
-    verdict = judged_after(*(look(row(0, 100 * n, 5000), row(1, 7, 50 + 10 * n)) for n in range(8)))
+    verdict = judged_after(*(look(row(0, 100 * n, 100 * n + 5), row(1, 7, 50 + 10 * n)) for n in range(8)))
     assert (verdict.word, verdict.catch_up_s, verdict.never) == ("stalled", None, True)
 
 
 def test_a_group_that_reads_too_slowly_shows_its_growth() -> None:
-    verdict = judged_after(*(look(row(0, 75 * n, 5000 + 315 * n)) for n in range(8)))
+    verdict = judged_after(*(look(row(0, 75 * n, 5000 + 315 * n)) for n in range(20)))
     assert (verdict.never, verdict.lag_rate) == (True, 48.0)
     assert catch_up_text({"catch_up_ms": None, "never_catches_up": True, "lag_rate": 48.0}) == "never (+48/s)"
 
@@ -181,26 +173,40 @@ def test_a_record_after_an_idle_time_is_no_stall() -> None:
 
 
 def test_the_commit_interval_outlasts_the_looks_that_showed_it() -> None:
-    window, words = Window(), set()
+    model, words = LagModel(), set()
     for at_s in range(0, 1000, 5):
         now = look(row(0, at_s // 85 * 85 if at_s < 200 else 170 + (at_s - 170) // 130 * 130, at_s))
-        window.add(float(at_s), [now])
-        words.add(window.judge(now).verdict.word)
+        model.add(float(at_s), [now])
+        words.add(model.judge(now).verdict.word)
     assert "stalled" not in words
 
 
 def test_very_rapid_looks_span_the_default_patience() -> None:
-    window, now = Window(), look(row(0, 5, 9))
+    model, now = LagModel(), look(row(0, 5, 9))
     for number in range(1000):
-        window.add(number / 10, [now])
-    assert window.judge(now).verdict.word == "stalled"
+        model.add(number / 10, [now])
+    assert model.judge(now).verdict.word == "stalled"
 
 
 def test_the_commit_interval_is_that_of_a_partition_not_of_the_whole_group() -> None:
-    keys = [b"\0\x01" + OffsetCommitKey("g", "t", number).encode(0) for number in range(6)]
-    records = [SimpleNamespace(key=keys[n % 6], value=b"v", timestamp=10_000 * n) for n in range(24)]
-    assert (commit_intervals_s(records), commit_intervals_s(records[:18])) == ({"g": 60.0}, {})
+    commits = {("t", n): [LoggedCommit(10_000 * n + 60_000 * turn, turn) for turn in (1, 2, 3)] for n in range(6)}
+    assert summary_of(commits, None, 0)[2:4] == (60.0, True)
+    assert not summary_of(commits, 200_000, 0).is_self_assigned, "the members have left since"
+    assert summary_of({("t", 0): commits["t", 0][:2]}, None, 0)[2:4] == (None, False)
+
+
+def test_a_partition_waits_while_its_member_works_off_another_backlog_but_not_for_another_member() -> None:
+    def verdict(second: Member):
+        return judged_after(*(look(row(0, 100 * n, 5000), row(1, 0, 900, second)) for n in range(20)))
+
+    assert (verdict(READER).word, verdict(READER).progress, verdict(READER).catch_up_s) == ("ok", "catching-up", 200)
+    assert verdict(READER._replace(member_id="m-2")).word == "stalled"
 
 
 def test_rapid_looks_still_span_the_patience() -> None:
     assert judged_after(*[look(row(0, 5, 9))] * 70, every_s=0.5).word == "stalled"
+
+
+def test_a_lag_that_may_be_a_transaction_marker_stalls_only_once_its_record_is_known() -> None:
+    entries = row(0, 8, 9), row(0, 8, 9)._replace(oldest_offset=8)
+    assert [judged_after(*[look(entry)] * 10).word for entry in entries] == [None, "stalled"]

@@ -1,0 +1,268 @@
+"""What is kept of a group from one sample to the next: its offsets, and how long each position has stood still.
+
+Offsets are kept in flat arrays, which equal samples share, so that a hundred thousand partitions need little memory.
+A *consumer* is a member. All partitions without a member count as one more consumer, because a job may assign
+partitions to itself.
+"""
+
+from __future__ import annotations
+
+import math
+from array import array
+from bisect import bisect_right
+from collections import deque
+from dataclasses import dataclass
+from statistics import median_low
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, thin
+from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
+from logctl.client.positions import TopicPartition
+
+if TYPE_CHECKING:
+    from logctl.admin.groups.commit_times import RecentCommits
+
+UNKNOWN: Final = -1
+_DOWNTIME_S: Final = 25.0
+"""A consumer that starts after this time without members gets the whole patience."""
+_REWIND_SHOWN_S: Final = 120.0
+_AGING_S: Final = 20.0
+_WAITS_KEPT: Final = 16
+
+
+class GroupSample(NamedTuple):
+    """A group's offsets in the order of its partitions. `written`: the ends with the records of open transactions."""
+
+    at_s: float
+    committed: array[int]
+    ends: array[int]
+    written: array[int]
+    is_rebalancing: bool
+
+
+@dataclass(slots=True)
+class Standstill:
+    """A position with unread records that has not moved."""
+
+    still_s: float = 0.0
+    """Without the time in which the cluster was unavailable, or the consumer worked off another backlog."""
+    is_from_start: bool = False
+    """The position may have stood since before the first sample."""
+    overtaken: int = 0
+    """The samples in which the consumer committed newer records of other partitions."""
+    owner: str | None = None
+    owner_count: int = 0
+    had_downtime: bool = False
+
+
+def consumer_of(entry: PartitionLag) -> str | None:
+    return entry.member.member_id if entry.member else None
+
+
+class GroupHistory:
+    """The samples of one group. `lag` is the latest sample."""
+
+    def __init__(self, lag: GroupLag) -> None:
+        self.lag = lag
+        self.samples: list[GroupSample] = []
+        self.standstills: dict[TopicPartition, Standstill] = {}
+        self.rewinds: dict[TopicPartition, tuple[int, float]] = {}
+        """The offset from which a position went back, and when."""
+        self.held_since: dict[TopicPartition, tuple[int | None, float]] = {}
+        """The last stable offset at which a transaction is open, and since when."""
+        self.first_ends: dict[TopicPartition, int] = {}
+        """The end of each partition without a commit when it was first seen with a member."""
+        self.record_times: dict[TopicPartition, list[tuple[float, int]]] = {}
+        """The time of some recent moves of each position, with the timestamp of the record behind the move."""
+        self.slow: set[TopicPartition] = set()
+        """The partitions whose consumer fell behind in the last verdict."""
+        self.commits: RecentCommits | None = None
+        self.retry_s = -math.inf
+        """When to read `commits` again after a failure."""
+        self.outage: str | None = None
+        """Why the cluster itself keeps the group from committing."""
+        self.kept_up = False
+        self.memberless_moves = 0
+        self.members_seen_s = -math.inf
+        self.started_s = -math.inf
+        """When the group last got its first member or lost its last."""
+        self.is_interrupted = False
+        """The group could not be read since the latest sample."""
+        self._step_s = 0.0
+        self._places: list[TopicPartition] = []
+        self._waits_s: deque[float] = deque(maxlen=_WAITS_KEPT)
+
+    @property
+    def interval_s(self) -> float:
+        """Return how long the group takes to commit a record. A single stall does not count as an interval."""
+        usual_s = median_low(self._waits_s) if len(self._waits_s) > 1 else 0.0
+        longest_s = max((wait_s for wait_s in self._waits_s if wait_s < patience_for(usual_s)), default=0.0)
+        logged_s = (self.commits and self.commits.interval_s) or 0.0
+        return min(MAX_PATIENCE_S / 2, max(USUAL_INTERVAL_S, longest_s, logged_s))
+
+    @property
+    def allowance_s(self) -> float:
+        """Return the age up to which the intervals of commits and samples explain an unread record."""
+        return 1.5 * self.interval_s + self._step_s + SLACK_S
+
+    @property
+    def may_wait_for_cluster(self) -> bool:
+        """Return whether a whole consumer has begun to stand still, which a fault of the cluster would explain."""
+        from_s = 0.0 if self.outage else self.interval_s + SLACK_S
+        until_s = patience_for(self.interval_s)
+        stills = (still for still in self.standstills.values() if still.overtaken <= 1)
+        is_running = bool(self.lag.group.members or self.memberless_moves)
+        return is_running and any(from_s <= still.still_s < until_s for still in stills)
+
+    def age_s(self, index: int, offset: int) -> float:
+        """Estimate for how long a partition has held this offset. The end offsets decide, because producers may set
+        any timestamp. Before the first sample, the partition is taken to have grown as it has since."""
+        samples, last = self.samples, self.samples[-1]
+        number = bisect_right(samples, offset, key=lambda sample: sample.ends[index])
+        if number == len(samples):
+            return 0.0
+        first = samples[number]
+        if number and samples[number - 1].ends[index] != UNKNOWN:
+            return last.at_s - first.at_s
+        grown = last.ends[index] - first.ends[index]
+        return (last.at_s - first.at_s) * (last.ends[index] - offset) / grown if grown > 0 else math.inf
+
+    def aging(self, place: TopicPartition) -> float:
+        """Return the seconds by which a moving position's time lag grows in a second; 0 if it does not."""
+        if len(times := self.record_times.get(place, [])) < 3:
+            return 0.0
+        (first_s, first_ms), _, (last_s, last_ms) = times
+        return min(1.0, max(0.0, 1 - (last_ms - first_ms) / 1000 / (last_s - first_s)))
+
+    def add(self, at_s: float, lag: GroupLag) -> None:
+        earlier, is_first = self.lag, not self.samples
+        if self.is_interrupted or self.outage:
+            self.samples.clear()
+        self._step_s = at_s - self.samples[-1].at_s if self.samples else 0.0
+        self.lag, self.is_interrupted = self._with_abandoned(at_s, lag), False
+        self._add_sample(at_s)
+        if not is_first:
+            self._follow_moves(at_s, earlier)
+        self._follow_standstills(at_s, is_first)
+        if lag.group.members:
+            if not earlier.group.members and at_s - self._step_s - self.started_s >= _DOWNTIME_S:
+                self._end_downtime()
+            self.members_seen_s = at_s
+        if bool(lag.group.members) != bool(earlier.group.members):
+            self.memberless_moves, self.rewinds, self.started_s = 0, {}, at_s
+        thin(self.samples, max(HISTORY_S, 4 * self.interval_s))
+
+    def _with_abandoned(self, at_s: float, lag: GroupLag) -> GroupLag:
+        """Keep the partitions without a commit while members restart, when the coordinator does not list them."""
+        is_settled = lag.group.members and not lag.group.is_rebalancing
+        if not self.first_ends or is_settled or at_s - self.members_seen_s > HISTORY_S / 2:
+            return lag
+        absent = self.first_ends.keys() - {entry[:2] for entry in lag.partitions}
+        kept = [entry._replace(member=None) for entry in self.lag.partitions if entry[:2] in absent]
+        return lag._replace(partitions=tuple(sorted((*lag.partitions, *kept), key=lambda entry: entry[:2])))
+
+    def _add_sample(self, at_s: float) -> None:
+        rows, group = self.lag.partitions, self.lag.group
+        if (places := [entry[:2] for entry in rows]) != self._places:
+            self._rearrange(places)
+        committed = array("q", [UNKNOWN if entry.committed is None else entry.committed for entry in rows])
+        ends = array("q", [UNKNOWN if entry.end is None else entry.end for entry in rows])
+        written = array("q", [entry.log_end or end for entry, end in zip(rows, ends, strict=True)])
+        if self.samples:
+            last = self.samples[-1]
+            committed = last.committed if committed == last.committed else committed
+            ends = last.ends if ends == last.ends else ends
+        is_rebalancing = bool(group.members) and group.is_rebalancing
+        self.samples.append(GroupSample(at_s, committed, ends, ends if written == ends else written, is_rebalancing))
+
+    def _rearrange(self, places: list[TopicPartition]) -> None:
+        """Bring the earlier samples into the order of these partitions."""
+        indexes = {place: index for index, place in enumerate(self._places)}
+        self._places = places
+
+        def arranged(column: array[int]) -> array[int]:
+            return array("q", [column[indexes[place]] if place in indexes else UNKNOWN for place in places])
+
+        self.samples = [
+            GroupSample(at_s, arranged(committed), arranged(ends), arranged(written), is_rebalancing)
+            for at_s, committed, ends, written, is_rebalancing in self.samples
+        ]
+
+    def _follow_moves(self, at_s: float, earlier: GroupLag) -> None:
+        """End the standstills of the positions that have moved, and add the time since the last sample to the rest."""
+        before = {entry[:2]: entry for entry in earlier.partitions}
+        oldest_s: dict[str | None, float] = {}  # by consumer, the age of the oldest record that it has just committed
+        waits_s, standing = [], []
+        for index, (place, entry) in enumerate(zip(self._places, self.lag.partitions, strict=True)):
+            old = before.get(place)
+            offset = old.committed if old else None
+            if entry.committed == offset:
+                if place in self.standstills and old and old.end is not None and entry.end is not None:
+                    standing.append((consumer_of(entry), self.standstills[place]))
+                continue
+            standstill = self.standstills.pop(place, None)
+            if entry.committed is None:
+                continue
+            if offset is not None and entry.committed < offset:
+                self.rewinds[place] = max(offset, self.rewinds.get(place, (0, 0.0))[0]), at_s
+                self.memberless_moves = 0
+                continue
+            if (
+                standstill
+                and standstill.owner_count <= 1
+                and not standstill.had_downtime
+                and bool(earlier.group.members) == bool(entry.member)
+            ):
+                waits_s.append(standstill.still_s)
+            self._add_record_time(at_s, entry)
+            age_s = self.age_s(index, self.first_ends.get(place, entry.start or 0) if offset is None else offset)
+            age_s = math.inf if offset is None and entry.committed <= self.first_ends.get(place, -1) else age_s
+            oldest_s[consumer_of(entry)] = max(age_s, oldest_s.get(consumer_of(entry), 0.0))
+        if waits_s:
+            self._waits_s.append(min(waits_s))
+        if None in oldest_s and not self.lag.group.is_rebalancing:
+            self.memberless_moves += 1
+        allowance_s = self.allowance_s
+        for consumer, standstill in standing:
+            standstill.still_s += self._step_s
+            if oldest_s.get(consumer, 0.0) > max(allowance_s, standstill.still_s + SLACK_S):
+                standstill.still_s, standstill.overtaken, standstill.is_from_start = 0.0, 0, False
+                standstill.owner_count = min(1, standstill.owner_count)
+            elif consumer in oldest_s and (standstill.is_from_start or oldest_s[consumer] < standstill.still_s):
+                standstill.overtaken += 1
+
+    def _add_record_time(self, at_s: float, entry: PartitionLag) -> None:
+        times = self.record_times.get(entry[:2], [])
+        if entry.oldest_ms is not None and (not times or at_s - times[-1][0] >= _AGING_S):
+            self.record_times[entry[:2]] = [*times[-2:], (at_s, entry.oldest_ms)]
+
+    def _follow_standstills(self, at_s: float, is_first: bool) -> None:
+        """Begin a standstill for each position with unread records, and drop what is kept of other positions."""
+        standstills, first_ends, held_since = {}, {}, {}
+        members = self.lag.group.members
+        joining = members[0] if len(members) == 1 else None  # a crash loop is seldom seen with an assignment
+        for place, entry in zip(self._places, self.lag.partitions, strict=True):
+            unread = entry.lag
+            if entry.committed is None:
+                first_end = self.first_ends.get(place, entry.end if entry.member else None)
+                if first_end is not None:
+                    first_ends[place] = first_end
+                    unread = unread or (entry.end or 0) > first_end
+            if unread or (entry.end is None and place in self.standstills):
+                standstill = standstills[place] = self.standstills.get(place) or Standstill(0.0, is_first)
+                if (owner := entry.member or joining) and owner.member_id != standstill.owner:
+                    standstill.owner, standstill.overtaken = owner.member_id, 0
+                    standstill.owner_count += 1
+            if entry.end != entry.log_end:
+                held = self.held_since.get(place)
+                held_since[place] = held if held and held[0] == entry.end else (entry.end, at_s)
+        self.standstills, self.first_ends, self.held_since = standstills, first_ends, held_since
+        self.record_times = {place: times for place, times in self.record_times.items() if place in standstills}
+        self.rewinds = {place: rewind for place, rewind in self.rewinds.items() if at_s - rewind[1] < _REWIND_SHOWN_S}
+
+    def _end_downtime(self) -> None:
+        """Give a consumer that starts the whole patience, but once for each position: a crash loop starts often."""
+        for standstill in self.standstills.values():
+            if not standstill.had_downtime:
+                standstill.still_s, standstill.is_from_start, standstill.had_downtime = 0.0, False, True

@@ -1,0 +1,119 @@
+"""The model of groups, from which `group lag`, health, the dashboard, the exporter and playbooks get verdicts.
+
+The model sends no request and reads no clock, so the same samples always give the same verdicts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from logctl.admin.groups.lag.history import GroupHistory
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.rules import GroupRules, LagLimits
+from logctl.admin.groups.lag.trend import HISTORY_S
+from logctl.admin.groups.lag.verdict import LagVerdict, judge_group
+from logctl.admin.groups.share_verdict import ShareHistory
+from logctl.admin.groups.streams_status import is_unready
+from logctl.client.admin.group_kinds import SHARE
+
+
+class JudgedGroup(NamedTuple):
+    """A group with its verdict, and one for each of its partitions in their order. `quota`: names the quota that holds
+    the group back."""
+
+    found: GroupLag
+    verdict: LagVerdict
+    partitions: tuple[LagVerdict, ...]
+    quota: str | None = None
+
+
+class LagModel:
+    """Keeps the samples of groups, and judges each group by its samples."""
+
+    def __init__(self, limits: LagLimits | None = None) -> None:
+        self._limits = limits or LagLimits()
+        self._shares = ShareHistory(self._limits.patience_s, self._limits.trend_s)
+        self._now_ms = 0
+        self.histories: dict[str, GroupHistory] = {}
+
+    def add(self, at_s: float, lags: Sequence[GroupLag], now_ms: int = 0) -> None:
+        """Keep a sample. `at_s` is of any steady clock, and `now_ms` of the clock that timestamps are compared with.
+        For a group that the sample lacks, the time until its next sample does not count."""
+        self._now_ms = now_ms
+        self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
+        absent, self.histories = self.histories, {}
+        for lag in lags:
+            if lag.group.kind != SHARE:
+                name = lag.group.name
+                history = self.histories[name] = absent.pop(name) if name in absent else GroupHistory(lag)
+                history.add(at_s, lag)
+        for name, history in absent.items():
+            if at_s - history.samples[-1].at_s < HISTORY_S:
+                history.is_interrupted, self.histories[name] = True, history
+
+    def kept_up(self, lag: GroupLag) -> bool:
+        """Return whether the group had no backlog when it was last judged."""
+        history = self.histories.get(lag.group.name)
+        return history.kept_up if history else not lag.total
+
+    def judge(self, lag: GroupLag, is_batch_job: bool = False) -> JudgedGroup:
+        """Return the verdicts on a group of the latest sample. `is_batch_job`: the operator has declared the group's
+        times without members as usual."""
+        if is_unready(lag.group):
+            return _judged_unready(lag)
+        if lag.group.kind == SHARE:
+            verdicts = self._shares.judge(lag)
+        else:
+            history = self.histories[lag.group.name]
+            lag, verdicts = history.lag, tuple(GroupRules(history, self._limits, self._now_ms).verdicts())
+            history.kept_up = all(verdict.word == "ok" and not verdict.progress for verdict in verdicts)
+        if is_batch_job and not lag.group.members:
+            verdicts = tuple(map(_between_runs, verdicts))
+        if lag.group.kind == SHARE:
+            return _judged_share(lag, verdicts)
+        whole = _summed_up(lag, verdicts)
+        if lag.held_back:
+            whole = _with_held_back(whole, lag.partitions)
+            pairs = zip(verdicts, lag.partitions, strict=True)
+            verdicts = tuple(_with_held_back(verdict, (entry,)) for verdict, entry in pairs)
+        return JudgedGroup(lag, whole, verdicts)
+
+
+def _between_runs(verdict: LagVerdict) -> LagVerdict:
+    if verdict.word != "stopped" and verdict.is_confirmed:
+        return verdict
+    reason = "the records wait for the group's next run"
+    return LagVerdict("ok", reason, verdict.commit_rate, verdict.produce_rate, progress="between-runs")
+
+
+def _summed_up(group: GroupLag, verdicts: Sequence[LagVerdict]) -> LagVerdict:
+    names = (f"{entry.topic}:{entry.partition}" for entry in group.partitions)
+    return judge_group(zip(names, verdicts, strict=True), [entry.lag for entry in group.partitions])
+
+
+def _judged_share(group: GroupLag, verdicts: tuple[LagVerdict, ...]) -> JudgedGroup:
+    if not verdicts:
+        reason = "the group has no start offset in a topic that this user may describe"
+        return JudgedGroup(group, LagVerdict(None, reason), ())
+    return JudgedGroup(group, _summed_up(group, verdicts), verdicts)
+
+
+def _judged_unready(group: GroupLag) -> JudgedGroup:
+    """Return the verdict 'not-ready' for a streams group without tasks, whatever its lag."""
+    details = "; ".join(status.detail for status in group.statuses) or "the coordinator refuses the topology's topics"
+    verdict = LagVerdict("not-ready", f"no tasks are assigned: {details}")
+    partitions = tuple(verdict._replace(never=bool(entry.lag)) for entry in group.partitions)
+    return JudgedGroup(group, verdict._replace(never=bool(group.total)), partitions)
+
+
+def _with_held_back(verdict: LagVerdict, partitions: Iterable[PartitionLag]) -> LagVerdict:
+    """Return the verdict with a reason that names the open transaction that holds records back."""
+    held = [entry for entry in partitions if entry.held_back]
+    if not held or verdict.word == "blocked":
+        return verdict
+    count = sum(entry.held_back for entry in held)
+    named = sorted({str(entry.waits_for) for entry in held if entry.waits_for is not None}) or ["a transaction"]
+    more = f" and {len(named) - 1} more" if len(named) > 1 else ""
+    records = "1 newer record" if count == 1 else f"{count:,} newer records"
+    return verdict._replace(reason=f"{verdict.reason}; {records} cannot be read before the end of {named[0]}{more}")

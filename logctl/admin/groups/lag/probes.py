@@ -1,0 +1,78 @@
+"""The requests that explain a lag: earlier commits, quotas, and faults of the cluster itself.
+
+They need further rights, so each may fail. A failure never makes a verdict better: the verdict takes more samples, or
+lacks its explanation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.admin.access.quotas import Quota
+    from logctl.admin.groups.commit_times import RecentCommits
+    from logctl.client.admin.quotas import ObservedRate
+    from logctl.security.quotas import Names
+
+CONSUMER_RATE: Final = "consumer_byte_rate"
+_TIMEOUT_S: Final = 5.0
+
+
+class ClusterProbes:
+    """Reads from the cluster within a part of the time that is left for one sample."""
+
+    def __init__(self, cluster: Cluster, deadline: Deadline) -> None:
+        self._cluster = cluster
+        self.broker_count = len(cluster.brokers)
+        self._deadline = deadline.at_most(min(_TIMEOUT_S, deadline.left_s / 2))
+
+    def recent_commits(self, groups: Collection[str]) -> dict[str, RecentCommits]:
+        from logctl.admin.groups.commit_times import recent_commits
+
+        return recent_commits(self._cluster, groups, self._deadline)
+
+    def consumer_quotas(self) -> list[Quota]:
+        from logctl.admin.access.quotas import list_quotas
+
+        with suppress(LogctlError):
+            return [quota for quota in list_quotas(self._cluster, self._deadline) if CONSUMER_RATE in quota.limits]
+        return []
+
+    def quota_usage(self, names: Names) -> ObservedRate | None:
+        from logctl.client.admin.quotas import quota_usage
+
+        with suppress(LogctlError):
+            return quota_usage(self._cluster, names, self._deadline)[0].get(CONSUMER_RATE)
+        return None
+
+    def outages(self, groups: Collection[str]) -> dict[str, str]:
+        """Return, by group, why the cluster refuses the group's commits or the records that its consumers write."""
+        from logctl.client.admin.storage import describe_damage
+
+        with suppress(LogctlError):
+            addresses = {broker: self._cluster.address(broker) for broker in self._cluster.brokers}
+            for broker, response in describe_damage(self._cluster, addresses, self._deadline).answers.items():
+                if any(log_dir.is_full for log_dir in response.log_dirs):
+                    return dict.fromkeys(groups, f"the disk of broker {broker} is full")
+            return dict.fromkeys(self._below_min_isr(groups), f"topic {OFFSETS_TOPIC} has too few in-sync replicas")
+        return {}
+
+    def _below_min_isr(self, groups: Collection[str]) -> list[str]:
+        from logctl.client.admin.configs import topic_configs
+        from logctl.wire.offsets_topic import partition_for
+
+        topics = self._cluster.refresh(self._deadline, [OFFSETS_TOPIC]).topics
+        partitions = [partition for topic in topics for partition in topic.partitions]
+        if not (shrunk := [entry for entry in partitions if len(entry.isr_nodes) < len(entry.replica_nodes)]):
+            return []
+        described, _ = topic_configs(self._cluster, [OFFSETS_TOPIC], self._deadline, ["min.insync.replicas"])
+        needed = max((int(entry.value or 1) for entry in described.get(OFFSETS_TOPIC, ())), default=1)
+        refusing = {entry.partition_index for entry in shrunk if len(entry.isr_nodes) < needed}
+        return [group for group in groups if partition_for(group, len(partitions)) in refusing]

@@ -1,0 +1,117 @@
+"""Whether the lag of a consumer grows for longer than a burst of records explains.
+
+Between two commits the lag rises by itself, so only its low points are compared: the samples that first show a commit,
+and those without lag.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Final, Literal, NamedTuple, Protocol, TypeVar
+
+TREND_S: Final = 75.0
+"""How long a lag must grow, or stay, to be a fault."""
+HISTORY_S: Final = 600.0
+SLACK_S: Final = 10.0
+"""How long a consumer that keeps up may take from a record's arrival to the end of its processing."""
+_STEPS: Final = 4
+_SAMPLES_KEPT: Final = 48
+_FEWEST_RECORDS: Final = 10
+"""A queue of fewer records can form by chance."""
+_LEVEL: Final = 0.8
+
+SlowWord = Literal["falling-behind", "behind"]
+
+
+class _Timed(Protocol):
+    @property
+    def at_s(self) -> float: ...
+
+
+_Sample = TypeVar("_Sample", bound=_Timed)
+
+
+class LagPoint(NamedTuple):
+    """The sums of a consumer's committed offsets and end offsets in one sample."""
+
+    at_s: float
+    committed: int
+    end: int
+
+    @property
+    def lag(self) -> int:
+        return max(0, self.end - self.committed)
+
+
+def thin(samples: list[_Sample], span_s: float) -> None:
+    """Drop the samples that are older than the span, and one more if there are too many. Recent samples stay dense."""
+    now_s = samples[-1].at_s
+    while len(samples) > _STEPS and now_s - samples[1].at_s >= span_s:
+        del samples[0]
+    if len(samples) > _SAMPLES_KEPT:
+        times_s = [sample.at_s for sample in samples]
+        pairs = zip(times_s, times_s[2:-1], strict=False)
+        gaps = [(after_s - before_s) / (now_s - before_s + TREND_S) for before_s, after_s in pairs]
+        del samples[1 + gaps.index(min(gaps))]
+
+
+def latest_until(samples: Sequence[_Sample], at_s: float) -> _Sample:
+    """Return the latest sample up to that time, or else the first sample."""
+    return next((sample for sample in reversed(samples) if sample.at_s <= at_s), samples[0])
+
+
+def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> SlowWord | None:
+    """Return the verdict on a consumer whose lag has grown or stayed for `span_s`, or else None. A consumer that
+    `was_slow` keeps its verdict until the lag falls over the whole span, so that an alert does not come and go."""
+    pairs = [
+        (before, point) for before, point in pairwise(points) if point.committed > before.committed or not point.lag
+    ]
+    if len(pairs) < 2 or not _left_backlog(points, *pairs[-1]):
+        return None
+    lows = [point for _, point in pairs]
+    last, steps = lows[-1], _steps(lows, span_s)
+    if steps and last.lag >= steps[0].lag and (was_slow or _is_written_steadily(points, span_s)):
+        rises = was_slow or all(later.lag > earlier.lag for earlier, later in pairwise(steps))
+        rises = rises and (was_slow or steps[-2].lag - steps[0].lag >= (last.lag - steps[0].lag) / 10)  # not one pause
+        if rises and last.lag - steps[0].lag >= _FEWEST_RECORDS:
+            return "falling-behind"
+        is_level = min(step.lag for step in steps) >= _LEVEL * max(step.lag for step in steps)
+        if was_slow or (is_level and _floor_growth([low for low in lows if low.at_s >= steps[0].at_s]) >= 0):
+            return "behind"
+    is_long = last.at_s - lows[0].at_s >= HISTORY_S * _LEVEL
+    if is_long and _floor_growth(lows) >= _FEWEST_RECORDS and all(_left_backlog(points, *pair) for pair in pairs):
+        return "falling-behind" if last.lag >= latest_until(lows, last.at_s - HISTORY_S / 2).lag else None
+    return None
+
+
+def _left_backlog(points: Sequence[LagPoint], before: LagPoint, low: LagPoint) -> bool:
+    """Return whether the commit between the two samples left records unread that had been waiting."""
+    earlier = latest_until(points, before.at_s - SLACK_S)
+    newest = (before.end - earlier.end) * SLACK_S / max(SLACK_S, before.at_s - earlier.at_s)
+    return low.lag >= _FEWEST_RECORDS and low.committed < before.end - newest
+
+
+def _steps(lows: Sequence[LagPoint], span_s: float) -> list[LagPoint]:
+    """Return at least three spaced points that cover the span up to the last point; nothing if there are too few."""
+    steps = [lows[-1]]
+    for low in reversed(lows):
+        if steps[-1].at_s - low.at_s >= span_s / _STEPS:
+            steps.append(low)
+            if len(steps) > 2 and steps[0].at_s - low.at_s >= span_s:
+                return steps[::-1]
+    return []
+
+
+def _is_written_steadily(points: Sequence[LagPoint], span_s: float) -> bool:
+    """Return whether no part of the span has far fewer new records than the others."""
+    steps = pairwise(_steps(points, span_s))
+    rates = [(later.end - earlier.end) / (later.at_s - earlier.at_s) for earlier, later in steps]
+    return bool(rates) and min(rates) * _STEPS > max(rates)
+
+
+def _floor_growth(lows: Sequence[LagPoint]) -> int:
+    """Return by how much the least lag in the second half of the time exceeds that in the first half."""
+    middle_s = (lows[0].at_s + lows[-1].at_s) / 2
+    earlier = min(low.lag for low in lows if low.at_s <= middle_s)
+    return min(low.lag for low in lows if low.at_s >= middle_s) - earlier

@@ -1,0 +1,99 @@
+"""Plays a story, and gives its samples to logctl's monitor and to the rules of `cluster health`."""
+
+from __future__ import annotations
+
+import random
+from typing import NamedTuple
+
+from support.fakes.cluster_views import SOUND
+from support.ordinary_site.simulated.application import GROUP, TOPIC, Application, wall_ms
+from support.ordinary_site.simulated.stories import FAULT
+
+from logctl.admin.access.quotas import Quota, Subject
+from logctl.admin.causes.backlogs import backlogs_of
+from logctl.admin.causes.evidence import Evidence, RetentionRules
+from logctl.admin.causes.groups import group_causes
+from logctl.admin.groups.commit_times import summary_of
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.model import JudgedGroup
+from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.client.admin.group_kinds import SHARE
+
+
+class SimulatedProbes(NamedTuple):
+    """Answers in place of `ClusterProbes`, like a cluster that does not report the use of quotas."""
+
+    app: Application
+    may_read_commits: bool
+    broker_count: int = 1
+
+    def recent_commits(self, groups):
+        summary = summary_of(self.app.commit_log, self.app.changed_ms, wall_ms(0))
+        return {GROUP: summary} if self.may_read_commits else {}
+
+    def consumer_quotas(self):
+        return [Quota(Subject((("client-id", None),)), {"consumer_byte_rate": self.app.quota})] * bool(self.app.quota)
+
+    def quota_usage(self, names):
+        return None
+
+    def outages(self, groups):
+        return dict.fromkeys(groups, "a disk is full") if self.app.is_disk_full else {}
+
+
+class Statement(NamedTuple):
+    """What logctl says after a sample. `causes`: those that are not muted."""
+
+    judged: JudgedGroup
+    causes: list
+
+    @property
+    def warnings(self):
+        return [cause["title"] for cause in self.causes if cause["severity"] != "info"]
+
+    @property
+    def offers_skip(self):
+        return any("to_offset" in remedy["arguments"] for cause in self.causes for remedy in cause["remedies"])
+
+
+def statement_of(monitor, lag, now_ms, retention=None, is_batch_job=False):
+    judged = monitor.judge(lag)
+    backlogs = backlogs_of([judged])
+    if is_batch_job:
+        monitor.batch_jobs = {GROUP}
+        judged, monitor.batch_jobs = monitor.judge(lag), ()
+    shares = [lag] if lag.group.kind == SHARE else []
+    causes = group_causes(
+        Evidence(SOUND, [], now_ms, backlogs=backlogs, retention=retention or {}, share_groups=shares)
+    )
+    return Statement(judged, [cause for cause in causes if not (is_batch_job and cause["kind"] == "group-stopped")])
+
+
+class Watcher:
+    """Begins to watch at some time in the story's first 200 s. `fault_s`: when the story's fault began."""
+
+    def __init__(self, play, seed):
+        chance = random.Random(f"{play.__name__} {seed}")
+        self.app = Application(chance)
+        self.every_s, self.fault_s = chance.choice([2, 5, 5, 10, 15, 30]), None
+        self.probes = SimulatedProbes(self.app, chance.random() < 0.7)
+        self.monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
+        self._events, self._event_s, self._sample_s = play(self.app), 0, chance.randint(1, 200)
+
+    def statements(self, until_s):
+        app = self.app
+        while app.now_s < until_s:
+            while self._event_s <= app.now_s:
+                if (event := next(self._events, until_s)) == FAULT:
+                    self.fault_s = app.now_s
+                else:
+                    self._event_s += event
+            app.tick()
+            if app.now_s >= self._sample_s:
+                self._sample_s += self.every_s * app.chance.uniform(0.9, 1.1)
+                lags = [] if app.is_coordinator_down else [app.sample()]
+                self.monitor.add(lags, app.now_s, wall_ms(app.now_s))
+                self.monitor.probe(lags, self.probes)
+                retention = {TOPIC: RetentionRules(retention_ms=app.retention_s * 1000)}
+                for lag in lags:
+                    yield statement_of(self.monitor, lag, wall_ms(app.now_s), retention, app.is_batch_job)
