@@ -9,6 +9,7 @@ with running_site(tmp_path, "apache", select("steady-*", "poison-one")) as site:
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 import threading
@@ -45,12 +46,14 @@ def running_site(
     data.mkdir(parents=True)
     with ExitStack() as stack:
         volume = local_nodes.log_dir_of(data, FAILING_BROKER)
-        if STORIES["disk-fills"] in stories:
-            volume.mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1g,mode=700", "tmpfs", volume], check=True)
-            stack.callback(subprocess.run, ["umount", "--lazy", volume], check=True)
         flags, env = (("--heap", HEAP), quick_environment()) if engine == "apache" else ((), {})
-        bootstrap = stack.enter_context(several_up(data, {}, 3, "--engine", engine, *flags, env=env))
+        cluster = partial(several_up, data, {}, 3, "--engine", engine, *flags, env=env)
+        if STORIES["disk-fills"] in stories:
+            if engine == "apache":
+                with cluster():  # formats the nodes, which this engine cannot do on a mount point
+                    pass
+            stack.enter_context(_on_small_volume(volume))
+        bootstrap = stack.enter_context(cluster())
         site = Site(folder, bootstrap, Journal(journal or folder / "journal.txt"), volume, quiet_topics)
         stack.callback(site.journal.close)
         needed = {story.member.library for story in stories if story.member} | {"java"}
@@ -59,6 +62,21 @@ def running_site(
         stack.callback(site.close)
         site.start(stories)
         yield site
+
+
+@contextmanager
+def _on_small_volume(folder: Path) -> Iterator[None]:
+    """Mount a volume of 1 GiB on the folder, with the files that the folder has."""
+    folder.mkdir(exist_ok=True)
+    content = folder.rename(folder.with_name("before-mount"))
+    folder.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1g", "tmpfs", folder], check=True)
+    try:
+        shutil.copytree(content, folder, dirs_exist_ok=True)
+        shutil.rmtree(content)
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", folder], check=True)
 
 
 def exit_on_signals() -> None:
@@ -187,5 +205,7 @@ class Site:
 
 
 def _topic_of(story: Story) -> NewTopic:
-    replicas = {"replica_assignment": [[story.broker]]} if story.broker else {"replication_factor": 3}
-    return NewTopic(story.name, story.partitions, config=dict(story.topic_settings), **replicas)
+    if story.broker is None:
+        return NewTopic(story.name, story.partitions, 3, config=dict(story.topic_settings))
+    settings = {"min.insync.replicas": "1", **story.topic_settings}  # with 2, a move would block all writes
+    return NewTopic(story.name, 1, replica_assignment=[[story.broker]], config=settings)

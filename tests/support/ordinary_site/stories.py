@@ -75,7 +75,7 @@ SICK: Final = (
           partitions=1, records_per_s=4, record_bytes=1000),
     _late("about-to-expire", truth.will_lose_records, Member("librdkafka", work_s=0.5), scripts.read_expiring_records,
           partitions=1, backlog=5000, backlog_age_s=scripts.RETENTION_S - 1800, is_new_group=True,
-          topic_settings={"retention.ms": str(scripts.RETENTION_S * 1000)}),
+          topic_settings={"retention.ms": str(scripts.RETENTION_S * 1000), "segment.ms": "3600000"}),
     Story("records-lost", truth.has_lost_records, _LIBRDKAFKA, scripts.delete_unread_records, partitions=1),
     _late("members-died", truth.halts, _LIBRDKAFKA, scripts.kill_members),
     Story("job-ended", truth.halts, _CHECKPOINTING, Player.stop_oldest_member, commit_interval_s=10),
