@@ -226,7 +226,10 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
     if not found:
         return
     late_ids = [voters[finding.subject] for finding in late]
-    if leaderless:
+    if leaderless and "quorum" in evidence.view.unseen and unanswered(evidence.view.unseen["quorum"]):
+        title = "The controller does not answer"
+        detail = "no controller is active, or the brokers still pass requests to a controller that hangs"
+    elif leaderless:
         title = "No active controller"
         detail = "leader elections and metadata changes stop until a majority of the quorum's voters runs"
     elif late:

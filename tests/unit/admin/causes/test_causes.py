@@ -121,7 +121,7 @@ def test_a_lost_majority_follows_the_brokers_that_caused_it():
     view = SOUND._replace(silent=silent, quorum=None, unseen={"quorum": Unreachable("mute")})
     local = {2: DEAD, 3: LocalNode(3, "id", "/data/node-3", "died")}
     assert titles(view, local=local) == [
-        "Broker 2 is down (1 of 3 up)", "Broker 3 is down (1 of 3 up)", "No active controller",
+        "Broker 2 is down (1 of 3 up)", "Broker 3 is down (1 of 3 up)", "The controller does not answer",
     ]  # fmt: skip
     assert commands(causes(view, local=local)[0])[0] == "node start 2 3 --detach"
 
