@@ -116,8 +116,7 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     whole["moves"] = _moves(view)
     if (progress := view.move_progress) and progress.total_bytes:
         whole["moved_bytes"] = [progress.copied_bytes, progress.total_bytes]
-    listed = [topic for topic in view.topics.values() if not (topic.internal or is_service_state(topic.name))]
-    whole["listed"] = {"topics": len(listed), "partitions": sum(len(topic.partitions) for topic in listed)}
+    whole["listed_topics"] = sum(not (topic.internal or is_service_state(name)) for name, topic in view.topics.items())
     bytes_in, bytes_out = _byte_rates(session, view)
     whole |= rate_facts("in", bytes_in, view) | rate_facts("out", bytes_out, view)
     whole["broker_figures"] = broker_figures(view, kept(session, "broker addresses", dict), bytes_in, bytes_out)

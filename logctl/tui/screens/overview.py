@@ -12,6 +12,7 @@ from logctl.admin.groups.lag.verdict import SEVERITY
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text, rate_text, size_text
 from logctl.admin.topics.listing import SIZED
+from logctl.admin.topics.service_topics import is_service_state
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, Action, opens_row
@@ -195,8 +196,8 @@ class Overview(ResourceView):
             if moved := self.store.fact(HEALTH.name, "moved_bytes"):
                 topics += f": {size_text(moved[0])} of {size_text(moved[1])} copied"
             causes.append(plain_cause("moving", INFO, f"Moving {counted(len(moves), 'partition')}", topics))
-        detail = "type :muted for the muted causes" if muted_incidents(self.store) else "the health checks passed"
-        return causes or [plain_cause("sound", "good", "Nothing needs attention", detail)]
+        title = "All causes are muted; see :muted" if muted_incidents(self.store) else "The health checks passed"
+        return causes or [plain_cause("sound", "good", title, "")]
 
     def detail(self, item: Item, width: int) -> None:
         """The panels have rows of several kinds, and no pane."""
@@ -266,11 +267,11 @@ class Overview(ResourceView):
 
     def _brokers_title(self) -> Line:
         """With the partitions that lack a replica or a leader."""
-        title = list(self._title("Brokers", HEALTH))
+        title, counts = self._title("Brokers", HEALTH), []
         for fact, role in (("under_replicated", WARNING), ("offline", ALERT)):
             if (number := self.store.fact(HEALTH.name, fact)) is not None and not self.store.is_stale(HEALTH):
-                title.append((f"  {number:,} {fact.replace('_', '-')}", role if number else MUTED))
-        return title
+                counts.append((f"  {number:,} {fact.replace('_', '-')}", role if number else MUTED))
+        return [*title, ("  partitions:", MUTED), *counts] if counts else title
 
     def _brokers(self) -> Sequence[Item]:
         """Brokers that are down come first."""
@@ -294,6 +295,7 @@ class Overview(ResourceView):
         """By the rate of the last seconds, so that rows do not swap with every read."""
         trend = self.store.trend(PRODUCE_RATE.name)
         topics = [topic for topic in self.store.items(PRODUCE_RATE.name) if not topic["name"].startswith("__")]
+        topics = [topic for topic in topics if not is_service_state(topic["name"])]
         busiest = nlargest(_ROWS_MAX, topics, key=lambda topic: sum(trend.of_item(topic["name"])[-_RANKED_SAMPLES:]))
         return [{**topic, "panel": "topic"} for topic in busiest]
 

@@ -103,8 +103,8 @@ def _counts(store: ReadingStore) -> list[str]:
     known = facts.get("broker_figures", ())
     running = sum(broker["state"] == "running" for broker in known)
     brokers = f"{running} of {len(known)} brokers" if running < len(known) else counted(facts["brokers"], "broker")
-    listed = facts.get("listed", facts)  # as in the list of topics; older recordings count internal topics too
-    return [brokers, counted(listed["topics"], "topic"), counted(listed["partitions"], "partition")]
+    topics = facts.get("listed_topics", facts["topics"])  # older recordings count internal topics too
+    return [brokers, counted(topics, "topic"), counted(facts["partitions"], "partition")]
 
 
 def _job(store: ReadingStore, width: int) -> Line:

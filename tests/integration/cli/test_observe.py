@@ -53,7 +53,7 @@ def test_a_cluster_is_recorded_until_ctrl_c(node, tmp_path: Path):
     dash.start()
     try:
         dash.press("$")
-        dash.wait_for("the health checks passed")
+        dash.wait_for("The health checks passed")
     finally:
         dash.stop()
 
