@@ -378,6 +378,7 @@ def _lost(backlog: Backlog) -> Cause | None:
         hint=hint,
         effects=_partition_effects(behind),
         remedies=remedies,
+        extent=2,  # a mute of the warning before the loss must not cover the loss
     )
 
 
