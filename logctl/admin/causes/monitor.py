@@ -30,7 +30,7 @@ from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
 
@@ -115,9 +115,12 @@ class CauseMonitor:
         self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
         if silent := down_brokers(view) & view.brokers.keys():
             self._unread[_GROUPS] = view.silent[min(silent)]
+            self._reader.skip()
             return
         with self._reading(_GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
             groups = self._reader.read(cluster, deadline)
+            if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
+                self._unread[_GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
             backlogs = groups.backlogs
             for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
                 backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)

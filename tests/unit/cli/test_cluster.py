@@ -23,6 +23,7 @@ from logctl.wire.messages.describe_quorum import (
     DescribeQuorumResponsePartitionData,
     DescribeQuorumResponseTopicData,
 )
+from logctl.wire.messages.list_groups import ListGroupsResponse
 
 
 @pytest.fixture
@@ -167,3 +168,12 @@ def test_a_healthy_cluster_takes_a_few_lines_on_a_terminal() -> None:
         "note: broker 2: a remark (and 5 similar)",
         "add -o wide for details and 2 more notes",
     ]
+
+
+@pytest.mark.parametrize(("leader", "code"), [(2, 4), (-1, 1)], ids=["healthy", "critical"])
+def test_groups_that_cannot_be_read_make_health_incomplete(scripted: ScriptedCluster, leader, code) -> None:
+    scripted.topics["orders"] = [1, leader]
+    scripted.answer("ListGroups", lambda request, version: ListGroupsResponse(error_code=errors.UNKNOWN_SERVER_ERROR))
+    done = logctl(scripted, "cluster", "health", "-o", "json")
+    assert (done.code, document(done)["complete"]) == (code, False)
+    assert "Not all consumer groups were checked" in done.out
