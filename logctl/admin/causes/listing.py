@@ -71,6 +71,7 @@ HEALTH = Listing(
             plain("TOPICS", "topics"),
             plain("PARTITIONS", "partitions"),
             plain("CHECKS", "checks"),
+            plain("MUTED", "muted"),
         ),
     ),
     OfCluster,

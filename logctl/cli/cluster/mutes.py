@@ -37,6 +37,7 @@ MUTES: Final = Listing(
         plain("UP-TO", "severity"),
         moment("UNTIL", "until_ms"),
         plain("REASON", "reason", prose=True),
+        plain("EXTENT", "extent", number=True, wide=True),
     ),
     also=OfCluster,
 )
