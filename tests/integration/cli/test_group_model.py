@@ -50,6 +50,9 @@ def test_a_declared_batch_job_is_not_stopped_but_its_losses_are_shown(logctl, bo
     lag(logctl, topic, "--fail-on", "warning")
     words, metrics = agreed(logctl, session, topic)
     assert (words, "logctl_consumergroup_expiry_seconds{" in metrics) == (["ok", "between-runs"], True)
+    metrics = logctl("metrics", "show").out
+    assert f'logctl_health_finding{{check="unread-records",severity="warning",subject="group {topic}"' in metrics
+    assert 'logctl_health_mute{cause="group-stopped group ' in metrics
     assert logctl("topic", "trim", topic, "--to-latest", "-y").code == 0
     words, metrics = agreed(logctl, session, topic)
     assert (words, f'lost_records{{consumergroup="{topic}",topic="{topic}"}} 2' in metrics) == (["expired", None], True)

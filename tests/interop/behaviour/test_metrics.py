@@ -141,7 +141,8 @@ def test_findings_equal_those_of_cluster_health(orders: Orders, logctl: Logctl) 
     [health] = logctl("cluster", "health", "-o", "json", code=code).json["clusters"]
     assert metrics.value("logctl_health_verdict", verdict=health["verdict"]) == 1
     assert {sample.labels["check"] for sample in metrics.select("logctl_health_findings")} == set(health["checks"])
-    assert metrics.total("logctl_health_findings") == metrics.total("logctl_health_finding") == len(health["findings"])
+    listed = [row.value for row in metrics.select("logctl_health_finding") if row.labels["check"] in health["checks"]]
+    assert metrics.total("logctl_health_findings") == sum(listed) == len(health["findings"])
 
 
 @ONE_NODE

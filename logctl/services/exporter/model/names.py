@@ -108,7 +108,8 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     ),
     "logctl_health_finding": (
         ("check", "severity", "subject", "outcome"),
-        "Number of findings of the health check, per affected resource. The outcome is 'found' or 'could not run'.",
+        "Number of findings of the health check, per affected resource. The outcome is 'found' or 'could not run'. "
+        "The check unread-records lists groups that have lost records (critical) or are about to (warning).",
     ),
     "logctl_node_build_info": (
         ("node_id", *BUILD_LABELS),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Final
 
@@ -30,6 +30,11 @@ _OF_PARTITION: Final[dict[str, Callable[[Partition], int | None]]] = {
     "kafka_topic_partition_in_sync_replica": lambda partition: len(partition.isr),
     "kafka_topic_partition_under_replicated_partition": lambda partition: int(bool(missing(partition))),
 }
+_LOSSES: Final = {
+    "logctl_consumergroup_lost_records": "critical",
+    "logctl_consumergroup_expiry_seconds": "warning",
+}
+"""Metric of groups -> the severity with which it is listed as a finding."""
 _COUNTED_CHECKS: Final = ("offline-partitions", "under-min-isr", "under-replicated")
 
 
@@ -90,8 +95,9 @@ def size_families(topics: Mapping[str, Topic], view: ClusterView, lines: Partiti
     return [partitions, leaders, replicas, brokers, total, usable]
 
 
-def health_families(health: TimedHealth) -> list[Family]:
-    """A check that could not run may hide a fault, so "healthy" needs all checks."""
+def health_families(health: TimedHealth, others: Iterable[Family]) -> list[Family]:
+    """Return the health metrics. A check that could not run may hide a fault, so "healthy" needs all checks.
+    `others`: the other metrics of the reading, which name the groups that lose records."""
     findings = health.report.findings
     verdict = family("logctl_health_verdict")
     if health.report.verdict != "healthy" or not health.check_failures:
@@ -107,6 +113,12 @@ def health_families(health: TimedHealth) -> list[Family]:
     by_subject.rows += Counter(
         (found.check, found.severity.value, found.subject, "could not run" if found.obstacle else "found")
         for found in findings
+    ).items()
+    by_subject.rows += Counter(
+        ("unread-records", _LOSSES[other.name], f"group {labels[0]}", "found")
+        for other in others
+        if other.name in _LOSSES
+        for labels, _ in other.rows
     ).items()
     partitions = family("logctl_health_partitions")
     for check in (check for check in _COUNTED_CHECKS if check in health.checks and check not in hindered):

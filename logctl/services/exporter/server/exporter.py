@@ -67,7 +67,7 @@ class ClusterExporter:
                 self._size_families = size_families(reading.topics, reading.health.report.view, lines)
             found += self._size_families
         if reading.health is not None and HEALTH in reading.parts:
-            found += health_families(reading.health)
+            found += health_families(reading.health, found)
         return found
 
     def _own_families(self, reading: ClusterReading) -> list[Family]:
