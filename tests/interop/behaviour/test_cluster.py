@@ -154,3 +154,11 @@ def test_capabilities_say_what_is_lacking_in_a_sentence_each(cluster: MatrixClus
     for one in lacking:
         assert one["sentence"].startswith(f"the cluster does not offer the {one['name']} API to "), json.dumps(one)
         assert one["sentence"].endswith(f" (added in Apache Kafka {one['since']})")
+
+
+def test_a_cause_is_muted_before_it_appears_and_unmuted_by_its_subject(logctl, fresh) -> None:
+    subject = f"group {fresh('nightly')}"
+    assert "not reported now" in logctl("cluster", "mute", f"group-stopped {subject}", "--for", "1h").out
+    assert subject in logctl("cluster", "mutes", "-o", "name").out
+    logctl("cluster", "unmute", subject)
+    assert subject not in logctl("cluster", "mutes", "-o", "name").out
