@@ -114,6 +114,8 @@ class Evidence(NamedTuple):
     mutes: Mapping[str, Mute] = MappingProxyType({})
     unread: Mapping[str, LogctlError] = MappingProxyType({})
     """Why data is missing, by a plural noun such as 'consumer groups'."""
+    all_read_ms: int | None = None
+    """The time of the last round in which nothing was unread."""
     has_groups: bool = True
     emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
     unassigned_groups: Sequence[GroupLag] = ()

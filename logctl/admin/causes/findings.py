@@ -46,6 +46,7 @@ _NO_LEADER: Final = (
     "no replica catches up without a leader: restore the last in-sync replica, or accept lost records with "
     "`logctl partition elect --unclean --all`"
 )
+_UNREAD_MS: Final = 90_000
 _FEW: Final = 4
 _REPLICATION: Final = ("offline-partitions", "under-min-isr", "under-replicated", "at-min-isr")
 
@@ -131,12 +132,13 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
 
 def unread_causes(evidence: Evidence, down: set[int]) -> Iterator[Cause]:
     """Yield a cause for each kind of data that could not be read: a note if a missing right or a broker that is down
-    explains the failure, and otherwise a warning."""
+    explains the failure or the data was read a short time ago, and otherwise a warning."""
+    is_brief = evidence.all_read_ms is not None and evidence.now_ms - evidence.all_read_ms < _UNREAD_MS
     for name, error in evidence.unread.items():
         is_denied = isinstance(error, AccessDenied)
         yield cause(
             "not-permitted" if is_denied else "other",
-            "info" if is_denied or down else "warning",
+            "info" if is_denied or down or is_brief else "warning",
             "cluster",
             f"Not all {name} were checked",
             error.message,

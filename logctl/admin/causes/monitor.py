@@ -97,7 +97,9 @@ class CauseMonitor:
             evidence = evidence._replace(mutes=read_mutes(view.cluster_id, now_ms))
         except LogctlError as error:
             session.front_end.warn(error.with_hint())
-        self.evidence = _with_partition_sizes(evidence._replace(unread=dict(self._unread)), self._tiered_sizes)
+        earlier_ms = self.evidence.all_read_ms if self.evidence else None
+        evidence = evidence._replace(unread=dict(self._unread), all_read_ms=earlier_ms if self._unread else now_ms)
+        self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
         return self._dated(causes_of(self.evidence), now_ms)
 
     @contextmanager

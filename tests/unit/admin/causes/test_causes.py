@@ -9,6 +9,7 @@ from support.fakes.cluster_views import (
     GIB,
     KIB,
     MIB,
+    NOW_MS,
     SOUND,
     WITHOUT_2,
     causes,
@@ -258,3 +259,9 @@ def test_a_damaged_replica_is_named_as_a_source_only_of_records_that_it_has(seco
     hints = damage_hints(first, first._replace(broker=2, others=(1, 3), **second))
     assert {broker for broker in (1, 2, 3) for hint in hints if f"orders:0 --to {broker}" in hint} == intact_on
     assert not any("topic trim" in hint for hint in hints if "--to" in hint)
+
+
+@pytest.mark.parametrize(("read_ms", "severity"), [(None, "warning"), (NOW_MS - 20_000, "info"), (0, "warning")])
+def test_unread_groups_are_a_warning_unless_they_were_just_read(read_ms, severity):
+    [cause] = causes(unread={"consumer groups": Unreachable("late")}, all_read_ms=read_ms)
+    assert cause["severity"] == severity
