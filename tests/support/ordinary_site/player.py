@@ -10,7 +10,7 @@ from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING
 
-from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 from support.waiting import wait_until
 
@@ -32,6 +32,9 @@ class Player:
         self.records_per_s, self.partitions = story.records_per_s, story.partitions
         self.topics = site.quiet_topics if story.name == "crowd" else [story.name]
         self.note = partial(site.journal.note, story.name)
+        # A broker answers a connection's requests in turn, so stories that share a producer delay each other.
+        settings = {"bootstrap.servers": site.bootstrap, "client.id": f"{story.name}-writer", "log_level": 0}
+        self.producer = Producer({**settings, "throttle_cb": lambda _: site.journal.note("default-quota", "throttled")})
         self._numbers, self._batches = itertools.count(), itertools.count()
         self._records_due = 0.0
         self._members: list[int] = []
@@ -52,14 +55,14 @@ class Player:
             number = next(self._numbers)
             record = self._record(number, kind, self.story.record_age_s)
             on_delivery = partial(self._note_delivery, number)
-            self.site.producer.produce(self.story.name, partition=partition, on_delivery=on_delivery, **record)
+            self.producer.produce(self.story.name, partition=partition, on_delivery=on_delivery, **record)
 
     def write_backlog(self) -> None:
         """Write the backlog, which the journal gets as one event."""
         for topic, partition, _ in itertools.product(self.topics, range(self.partitions), range(self.story.backlog)):
             record = self._record(next(self._numbers), "good", self.story.backlog_age_s)
-            self.site.producer.produce(topic, partition=partition, **record)
-        assert self.site.producer.flush(240) == 0
+            self.producer.produce(topic, partition=partition, **record)
+        assert self.producer.flush(240) == 0
         self.note("backlog", len(self.topics) * self.partitions * self.story.backlog)
 
     def _record(self, number: int, kind: str, age_s: float) -> dict[str, object]:

@@ -20,7 +20,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from support.clusters.apache import HEAP, quick_environment
 from support.clusters.local_cluster import several_up
@@ -96,9 +95,7 @@ class Site:
     def __init__(self, folder: Path, bootstrap: str, journal: Journal, small_volume: Path, quiet_topics: int) -> None:
         self.folder, self.bootstrap, self.journal, self.small_volume = folder, bootstrap, journal, small_volume
         self.quiet_topics = [f"quiet-{number:02}" for number in range(quiet_topics)]
-        settings = {"bootstrap.servers": bootstrap, "log_level": 0}
-        self.admin = AdminClient(settings)
-        self.producer = Producer({**settings, "throttle_cb": lambda _: journal.note("default-quota", "throttled")})
+        self.admin = AdminClient({"bootstrap.servers": bootstrap, "log_level": 0})
         self.hosts: dict[str, Host] = {}
         self.players: dict[str, Player] = {}
         self.closing = threading.Event()
@@ -116,7 +113,6 @@ class Site:
         topics = [NewTopic(name, STORIES["crowd"].partitions, 3) for name in self.quiet_topics]
         for creation in self.admin.create_topics([*map(_topic_of, stories), *topics], request_timeout=180).values():
             creation.result()
-        self.producer.list_topics(timeout=60)
         for player in self.players.values():
             player.note("selected")
             player.write_backlog()
@@ -171,8 +167,9 @@ class Site:
         self._resume_broker()
         for thread in self._threads:
             thread.join(10)
-        self.producer.purge()
-        self.producer.flush(1)
+        for player in self.players.values():
+            player.producer.purge()
+            player.producer.poll(0)
 
     def _resume_broker(self) -> None:
         if self._paused_pid:
@@ -183,12 +180,11 @@ class Site:
 
     def _produce(self) -> None:
         due_s = time.monotonic()
-        while not self.closing.wait(0.1):
-            if time.monotonic() >= due_s:
-                due_s += 1
-                for player in self.players.values():
-                    player.write_due_records()
-            self.producer.poll(0)
+        while not self.closing.wait(max(0, due_s - time.monotonic())):
+            due_s += 1
+            for player in self.players.values():
+                player.producer.poll(0)
+                player.write_due_records()
 
     def _start_thread(self, name: str, function: Callable[[], None]) -> None:
         def run() -> None:

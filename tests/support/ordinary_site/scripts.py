@@ -83,7 +83,7 @@ def add_partitions(player: Player) -> None:
     name, count = player.story.name, player.partitions + 2
     player.site.admin.create_partitions([NewPartitions(name, count)])[name].result()
     player.wait(60)
-    for client in (player.site.producer, player.site.admin):
+    for client in (player.producer, player.site.admin):
         client.list_topics(name, 60)
     player.partitions = count
 

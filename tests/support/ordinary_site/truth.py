@@ -15,6 +15,8 @@ from support.ordinary_site.journal import Event, Events
 
 RECOVERY_S: Final = 30
 """How long a warning may outlast a real delay."""
+_DELIVERY_REPORT_S: Final = 10
+"""How much later than its arrival a record may be noted as produced."""
 _DELIVERY_LIMIT: Final = 5
 
 
@@ -86,7 +88,7 @@ def halts(events: Events, run: Span, after: str = "stopped") -> list[Span]:
     if not events[after]:
         return []
     start_s = events[after][0].at_s
-    later = {event.number for event in events["produced"] if event.at_s > start_s + 2}
+    later = {event.number for event in events["produced"] if event.at_s > start_s + _DELIVERY_REPORT_S}
     end_s = next((event.at_s for event in events["processed"] if event.number in later), run.end_s)
     return [Span(start_s, end_s)] if later else []
 
@@ -131,9 +133,10 @@ def gives_jobs_up(events: Events, run: Span) -> list[Span]:
 
 
 def move_falls_behind(events: Events, run: Span) -> list[Span]:
+    """Confirm a move up to the time at which the most bytes remained to be copied."""
     remaining = events["remaining"]
-    is_growing = remaining and remaining[-1].number > remaining[0].number and not events["moved"]
-    return [Span(remaining[0].at_s, run.end_s)] if is_growing else []
+    peak = max(remaining, key=lambda event: event.number, default=None)
+    return [Span(remaining[0].at_s, peak.at_s)] if peak and peak != remaining[0] else []
 
 
 def disk_fills(events: Events, run: Span) -> list[Span]:

@@ -127,7 +127,7 @@ def test_a_consumer_is_not_confirmed_healthy_while_a_record_waits():
 
 
 def test_a_stopped_consumer_is_sick_until_it_processes_a_record():
-    assert confirmed("job-ended", stopped=[(50, 0)], produced=[(60, 1)], processed=[(300, 1)]) == [Span(50, 300)]
+    assert confirmed("job-ended", stopped=[(50, 0)], produced=[(70, 1)], processed=[(300, 1)]) == [Span(50, 300)]
 
 
 def test_a_run_is_scored_from_files_that_are_still_written(tmp_path):

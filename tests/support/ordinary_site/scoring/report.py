@@ -23,7 +23,8 @@ def load_run(folder: Path) -> tuple[Truth, dict[str, list[Reading]]]:
     with (folder / "observations.jsonl").open() as lines:
         for reading in (reading_of(json.loads(line)) for line in lines if line.endswith("\n")):
             monitors[reading.monitor].append(reading)
-    times_s = [reading.at_s for readings in monitors.values() for reading in readings] or [0]
+    every = [reading for readings in monitors.values() for reading in readings]
+    times_s = [time_s for reading in every for time_s in (reading.started_s, reading.at_s)] or [0]
     return truth_of(read_journal(folder / "journal.txt"), Span(min(times_s), max(times_s) + 0.001)), monitors
 
 

@@ -106,7 +106,8 @@ class Watchers:
                 return
             if not source.endswith("-once"):
                 for line in process.stdout:
-                    self._save(monitor, source, time.time(), _document(line))
+                    self._save(monitor, source, started_s, _document(line))
+                    started_s = time.time()
             self._save(monitor, source, started_s, _document(process.stdout.read()), exit_code=process.wait())
 
     def _request(self, monitor: str, source: str, read: Callable[[], object]) -> None:
