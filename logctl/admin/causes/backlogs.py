@@ -71,7 +71,11 @@ def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
         return verdict.progress == "between-runs" or verdict.aging > 0
     if entry.may_be_markers:
         return False
-    return bool(entry.lag) or verdict.word in ("stalled", "stopped", "redelivering", "blocked")
+    return (
+        bool(entry.lag)
+        or verdict.progress == "overdue"
+        or verdict.word in ("stalled", "stopped", "redelivering", "blocked")
+    )
 
 
 def _is_unassigned(lag: GroupLag) -> bool:

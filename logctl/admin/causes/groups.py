@@ -236,6 +236,8 @@ def _partition_text(entry: PartitionLag) -> str:
 
 
 def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
+    if entry.lag is None:
+        return []
     if entry.front_until is not None:
         peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
         return [read_remedy("show the records that may be unfinished", peek)]

@@ -108,3 +108,16 @@ def test_an_idle_group_is_fetched_for_only_once(logctl, session, topic):
         assert monitor.look(session.cluster, session.deadline).groups[0].oldest_ms
         fetched.append(sampled_total_bytes(session.cluster.cluster_id))
     assert len(set(fetched)) == 1
+
+
+def test_one_sample_tells_a_quiet_partition_without_a_commit_from_a_neglected_one(
+    logctl, bootstrap, topic, monkeypatch
+):
+    monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
+    monkeypatch.setattr("logctl.admin.groups.lag.verdict.MAX_PATIENCE_S", 0.001)
+    write_old_records(bootstrap, topic, "a", DAY_MS)
+    with member(bootstrap, topic, topic):
+        assert lag(logctl, topic)[0]["progress"] == "never-committed"
+        logctl("record", "produce", topic, stdin=lines(range(5)))
+        [group] = lag(logctl, topic)
+    assert (group["progress"], "at least 5 records" in group["reason"]) == ("overdue", True)

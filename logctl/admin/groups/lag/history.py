@@ -11,6 +11,7 @@ import math
 from array import array
 from bisect import bisect_right
 from collections import deque
+from collections.abc import Mapping
 from dataclasses import dataclass
 from statistics import median_low
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -18,6 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, thin
 from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
+from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.client.positions import TopicPartition
 
 if TYPE_CHECKING:
@@ -54,6 +56,8 @@ class Standstill:
     owner: str | None = None
     owner_count: int = 0
     had_downtime: bool = False
+    written_ms: int | None = None
+    """In a partition without a commit, the time of a record that arrived while the partition had its owner."""
 
 
 def consumer_of(entry: PartitionLag) -> str | None:
@@ -114,6 +118,19 @@ class GroupHistory:
         stills = (still for still in self.standstills.values() if still.overtaken <= 1)
         is_running = bool(self.lag.group.members or self.memberless_moves)
         return is_running and any(from_s <= still.still_s < until_s for still in stills)
+
+    @property
+    def unstarted(self) -> list[TopicPartition]:
+        """Return the partitions with records and an owner, but without a commit."""
+        rows = self.lag.partitions if self.first_ends else ()
+        return [row[:2] for row in rows if row.member and row.committed is None and row.end not in (None, row.start)]
+
+    def add_first_unread(self, records: Mapping[TopicPartition, OffsetAndTimestamp]) -> None:
+        """Note the records that such partitions got since the group's members last changed."""
+        for place, record in records.items():
+            if record.offset < self.first_ends.get(place, 0):
+                self.first_ends[place] = record.offset
+                self.standstills.setdefault(place, Standstill(is_from_start=True, written_ms=record.timestamp_ms))
 
     def age_s(self, index: int, offset: int) -> float:
         """Estimate for how long a partition has held this offset. The end offsets decide, because producers may set

@@ -52,6 +52,11 @@ class LagModel:
             if at_s - history.samples[-1].at_s < HISTORY_S:
                 history.is_interrupted, self.histories[name] = True, history
 
+    def has_unread(self, lag: GroupLag) -> bool:
+        """Return whether the group is known to have unread records, also in a partition without a commit."""
+        history = self.histories.get(lag.group.name)
+        return bool(history.standstills if history else lag.total)
+
     def kept_up(self, lag: GroupLag) -> bool:
         """Return whether the group had no backlog when it was last judged."""
         history = self.histories.get(lag.group.name)

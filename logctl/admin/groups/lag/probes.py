@@ -11,7 +11,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.deadline import Deadline
+from logctl.client.admin.partition_offsets import OffsetAndTimestamp, spots_at
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
@@ -37,6 +39,15 @@ class ClusterProbes:
         from logctl.admin.groups.commit_times import recent_commits
 
         return recent_commits(self._cluster, groups, self._deadline)
+
+    def first_written(
+        self, places: Collection[TopicPartition], since_ms: int
+    ) -> dict[TopicPartition, OffsetAndTimestamp]:
+        """Return the first record since that time, for the partitions that have such a record."""
+        with suppress(LogctlError):
+            spots = spots_at(self._cluster, places, since_ms, True, self._deadline).found
+            return {place: spot for place, spot in spots.items() if spot.offset >= 0 and spot.timestamp_ms <= now_ms()}
+        return {}
 
     def consumer_quotas(self) -> list[Quota]:
         from logctl.admin.access.quotas import list_quotas

@@ -69,6 +69,7 @@ class _Pace(NamedTuple):
     second by which the lag shrinks."""
 
     reads: tuple[GroupSample, GroupSample]
+    reads_s: float
     writes: tuple[GroupSample, GroupSample]
     lag: int
     gain: float
@@ -220,7 +221,8 @@ class GroupRules:
         """Return how long the position has stood by the times of its record and of the group's commits."""
         if not standstill.is_from_start or standstill.owner_count > 1 or consumer_of(entry) in self._busy_consumers:
             return 0.0
-        age_s = self._record_age_s(entry) or 0.0
+        written_ms = standstill.written_ms or entry.oldest_ms or self._now_ms
+        age_s = (self._now_ms - written_ms) / 1000
         return min(age_s, self._unmoved_s(entry)) if self._commits else age_s
 
     @cached_property
@@ -255,7 +257,7 @@ class GroupRules:
 
     def _moving(self, index: int, entry: PartitionLag, standstill: Standstill, pace: _Pace | None) -> LagVerdict:
         if entry.committed is None:
-            return _NO_COMMIT._replace(still_s=standstill.still_s, is_pending=True)
+            return self._before_first_commit(entry, standstill)
         if entry.committed < (highest := self._history.rewinds.get(entry[:2], (0, 0.0))[0]):
             return LagVerdict("rewinding", f"the committed offset went back from {highest} to {entry.committed}")
         if self._loses_time_to_rebalances:
@@ -279,6 +281,12 @@ class GroupRules:
         is_late = is_overdue and (standstill.overtaken > 1 or still_s >= self._patience_s * 0.75)
         progress: Progress | None = "overdue" if is_late or earlier_s >= self._patience_s else None
         return LagVerdict(None, reason, still_s=still_s, progress=progress, is_pending=True)
+
+    def _before_first_commit(self, entry: PartitionLag, standstill: Standstill) -> LagVerdict:
+        reason = f"the group has never committed, with at least {counted(self._unread(entry), 'record')} unread"
+        is_late = self._earlier_still_s(entry, standstill) >= self._patience_s
+        progress: Progress = "overdue" if is_late else "never-committed"
+        return LagVerdict(None, reason, still_s=standstill.still_s, progress=progress, is_pending=True)
 
     def _keeps_up(self, index: int, entry: PartitionLag, standstill: Standstill) -> bool:
         """Return whether the oldest unread record is new, in a position that is known to move."""
@@ -326,13 +334,18 @@ class GroupRules:
             begin = moves[-1]
         elif len(recent := [move for move in moves if move.at_s >= first.at_s - 2 * self._allowance_s]) > 1:
             begin, end = latest_until(recent, recent[-1].at_s - _RATES_S), recent[-1]
-        gain = (end.committed - begin.committed) / (end.at_s - begin.at_s)
+        reads_s = end.at_s - begin.at_s
+        if len(moves) == 1 and len(points) > 2 and self._commits and (logged_s := self._commits.interval_s):
+            reads_s = logged_s if reads_s < 2.5 * logged_s else reads_s  # a single commit holds the work of an interval
+        gain = (end.committed - begin.committed) / reads_s
         gain -= (last.end - first.end) / (last.at_s - first.at_s)
         was_slow = any(self._rows[index][:2] in self._history.slow for index in indexes)
         of_run = [point for point in points if point.at_s >= self._history.started_s]
         slow = slow_word(of_run, self._limits.trend_s, was_slow) if moves and self._has_backlog(indexes) else None
         reads, writes = (samples[begin.at_s], samples[end.at_s]), (samples[first.at_s], samples[last.at_s])
-        return _Pace(reads, writes, sum(self._rows[index].lag or 0 for index in indexes), gain, bool(moves), slow)
+        return _Pace(
+            reads, reads_s, writes, sum(self._rows[index].lag or 0 for index in indexes), gain, bool(moves), slow
+        )
 
     @cached_property
     def _samples_by_time(self) -> dict[float, GroupSample]:
@@ -351,7 +364,7 @@ class GroupRules:
         committed = max(0, end.committed[index] - begin.committed[index]) if is_read else 0
         written = max(0, last.written[index] - first.written[index])
         verdict = verdict._replace(
-            commit_rate=committed / (end.at_s - begin.at_s), produce_rate=written / (last.at_s - first.at_s)
+            commit_rate=committed / pace.reads_s, produce_rate=written / (last.at_s - first.at_s)
         )
         if entry.lag and verdict.word in ("rewinding", "expired"):
             gains = is_read and pace.gain > 0

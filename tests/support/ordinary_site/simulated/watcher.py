@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from bisect import bisect_left
 from typing import NamedTuple
 
 from support.fakes.cluster_views import SOUND
@@ -18,6 +19,7 @@ from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.client.admin.group_kinds import SHARE
+from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 
 
 class SimulatedProbes(NamedTuple):
@@ -30,6 +32,14 @@ class SimulatedProbes(NamedTuple):
     def recent_commits(self, groups):
         summary = summary_of(self.app.commit_log, self.app.changed_ms, wall_ms(0))
         return {GROUP: summary} if self.may_read_commits else {}
+
+    def first_written(self, places, since_ms):
+        logs = {place: self.app.arrivals[place[1]] for place in places}
+        return {
+            place: OffsetAndTimestamp(offset, wall_ms(arrivals[offset]), 0)
+            for place, arrivals in logs.items()
+            if (offset := bisect_left(arrivals, since_ms, key=wall_ms)) < len(arrivals)
+        }
 
     def consumer_quotas(self):
         return [Quota(Subject((("client-id", None),)), {"consumer_byte_rate": self.app.quota})] * bool(self.app.quota)
