@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from logctl.admin.groups.commit_times import RecentCommits
 
 UNKNOWN: Final = -1
+CRASH_LOOP_OWNERS: Final = 3
 _DOWNTIME_S: Final = 25.0
 """A consumer that starts after this time without members gets the whole patience."""
 _REWIND_SHOWN_S: Final = 120.0
@@ -147,9 +148,9 @@ class GroupHistory:
 
     def aging(self, place: TopicPartition) -> float:
         """Return the seconds by which a moving position's time lag grows in a second; 0 if it does not."""
-        if len(times := self.record_times.get(place, [])) < 3:
+        if len(times := self.record_times.get(place, [])) < 2:
             return 0.0
-        (first_s, first_ms), _, (last_s, last_ms) = times
+        (first_s, first_ms), (last_s, last_ms) = times[0], times[-1]
         return min(1.0, max(0.0, 1 - (last_ms - first_ms) / 1000 / (last_s - first_s)))
 
     def add(self, at_s: float, lag: GroupLag) -> None:
@@ -281,5 +282,5 @@ class GroupHistory:
     def _end_downtime(self) -> None:
         """Give a consumer that starts the whole patience, but once for each position: a crash loop starts often."""
         for standstill in self.standstills.values():
-            if not standstill.had_downtime:
+            if not standstill.had_downtime and standstill.owner_count < CRASH_LOOP_OWNERS:
                 standstill.still_s, standstill.is_from_start, standstill.had_downtime = 0.0, False, True

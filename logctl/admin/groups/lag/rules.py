@@ -27,7 +27,14 @@ from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.history import UNKNOWN, GroupHistory, GroupSample, Standstill, consumer_of
+from logctl.admin.groups.lag.history import (
+    CRASH_LOOP_OWNERS,
+    UNKNOWN,
+    GroupHistory,
+    GroupSample,
+    Standstill,
+    consumer_of,
+)
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.trend import TREND_S, LagPoint, SlowWord, latest_until, slow_word
 from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
@@ -41,7 +48,6 @@ _OVERTAKEN_S: Final = 30.0
 _OVERTAKEN_SAMPLES: Final = 5
 _REBALANCING_SHARE: Final = 0.7
 _LONG_REBALANCE_S: Final = 30.0
-_CRASH_LOOP_OWNERS: Final = 3
 _RESTART_S: Final = 60.0
 """How long a group in a crash loop may be without members."""
 
@@ -146,7 +152,7 @@ class GroupRules:
         """Return whether a member owns the partition, or is about to."""
         if self._group.members:
             return entry.member is not None or entry.topic in self._topics_being_assigned
-        return standstill.owner_count >= _CRASH_LOOP_OWNERS and self._at_s - self._history.members_seen_s <= _RESTART_S
+        return standstill.owner_count >= CRASH_LOOP_OWNERS and self._at_s - self._history.members_seen_s <= _RESTART_S
 
     @cached_property
     def _topics_being_assigned(self) -> set[str]:
@@ -202,7 +208,8 @@ class GroupRules:
         logged_s = self._commits.interval_s if self._commits else None
         if logged_s is not None and still_s > logged_s + 1:
             still_s = max(still_s, self._earlier_still_s(entry, standstill))
-        if self._limits.patience_s is None and entry[:2] in self._history.slow:
+        is_left_out = standstill.overtaken or standstill.owner_count >= CRASH_LOOP_OWNERS
+        if self._limits.patience_s is None and entry[:2] in self._history.slow and not is_left_out:
             patience_s = max(patience_s, min(MAX_POLL_S, 6 * self._interval_s))  # its polls return ever more records
         elif self._limits.patience_s is None and standstill.overtaken >= _OVERTAKEN_SAMPLES:
             patience_s = min(patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
@@ -234,7 +241,7 @@ class GroupRules:
     def _kind_of_stall(self, standstill: Standstill) -> Progress:
         if self._keeps_rebalancing:
             return "rebalancing"
-        if standstill.owner_count >= _CRASH_LOOP_OWNERS:
+        if standstill.owner_count >= CRASH_LOOP_OWNERS:
             return "restarting"
         return "stuck-partition" if standstill.overtaken > 1 else "stuck-consumer"
 

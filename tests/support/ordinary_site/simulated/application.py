@@ -90,6 +90,13 @@ class Application:
         for consumer in self.consumers:
             self._commit(consumer)
 
+    @property
+    def last_interval_s(self):
+        """The configured commit interval, or the time between the last two commits if long polls stretch that."""
+        commits = self.commit_log.get((TOPIC, 0), [])
+        is_stretched = self.capacity < self.rate and self.habits is JAVA and len(commits) > 1
+        return (commits[-1].at_ms - commits[-2].at_ms) / 1000 if is_stretched else self.interval_s
+
     def tick(self):
         self.now_s += 1
         for number, arrivals in enumerate(self.arrivals):
