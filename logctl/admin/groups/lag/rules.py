@@ -37,7 +37,7 @@ from logctl.admin.groups.lag.history import (
 )
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.trend import TREND_S, LagPoint, SlowWord, latest_until, slow_word
-from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
+from logctl.admin.groups.lag.verdict import PATIENCE_S, LagVerdict, patience_for
 from logctl.admin.groups.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
@@ -208,10 +208,7 @@ class GroupRules:
         logged_s = self._commits.interval_s if self._commits else None
         if logged_s is not None and still_s > logged_s + 1:
             still_s = max(still_s, self._earlier_still_s(entry, standstill))
-        is_left_out = standstill.overtaken or standstill.owner_count >= CRASH_LOOP_OWNERS
-        if self._limits.patience_s is None and entry[:2] in self._history.slow and not is_left_out:
-            patience_s = max(patience_s, min(MAX_POLL_S, 6 * self._interval_s))  # its polls return ever more records
-        elif self._limits.patience_s is None and standstill.overtaken >= _OVERTAKEN_SAMPLES:
+        if self._limits.patience_s is None and standstill.overtaken >= _OVERTAKEN_SAMPLES:
             patience_s = min(patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
         if still_s < patience_s or not standstill.still_s:
             return None

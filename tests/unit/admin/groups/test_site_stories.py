@@ -7,8 +7,8 @@ from support.ordinary_site.simulated.application import JAVA
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steadily_slower
 from support.ordinary_site.simulated.watcher import Watcher
 
-EXTRA_S = {727: 30}
-"""By seed. Samples 30 s apart miss this crash loop for a minute, so it first looks like a single restart."""
+EXTRA_S = {727: 30, 838: 60}
+"""By seed. Several samples in a row miss the members of these crash loops, which then look like a single restart."""
 
 
 def false_warning(play, seed):
