@@ -70,7 +70,9 @@ class ClusterFacts(TypedDict):
     missing_brokers: Annotated[list[int], "brokers that hold replicas or are registered, but are offline"]
     offline_partitions: Annotated[int, "number of partitions without a leader"]
     under_replicated: Annotated[int, "number of partitions with a replica that is not in sync"]
-    under_min_isr: Annotated[int | None, "number of partitions that refuse writes with acks=all; null if unknown"]
+    under_min_isr: Annotated[
+        int, "number of partitions that refuse writes with acks=all; `under_replicated` if that is unknown"
+    ]
     moving: Annotated[int | None, "number of partitions that are being reassigned; null if not reported"]
 
 
@@ -85,7 +87,7 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
         "missing_brokers": sorted((holding | view.fenced) - view.brokers.keys() - {-1}),
         "offline_partitions": counts.offline,
         "under_replicated": counts.under_replicated,
-        "under_min_isr": None if "min_isr" in view.unseen else counts.under_min_isr,
+        "under_min_isr": counts.under_replicated if "min_isr" in view.unseen else counts.under_min_isr,
         "moving": None if "moves" in view.unseen else len(view.moves),
     }
 
