@@ -33,14 +33,17 @@ class GroupReadings(NamedTuple):
 
 
 class BacklogReader:
-    """Samples all groups in each round. `failures`: what the last round could not measure."""
+    """Samples all groups in each round. `failures`: what the last round could not measure. `positions`: the members
+    and offsets of the last round, which stay equal while the groups are idle."""
 
     def __init__(self) -> None:
         self._monitor = LagMonitor(GroupSelection(), fetch_limit=_FETCH_LIMIT)
         self.failures: Mapping[str, LogctlError] = {}
+        self.positions: object = None
 
     def read(self, cluster: Cluster, deadline: Deadline) -> GroupReadings:
         groups, self.failures, _ = self._monitor.look(cluster, deadline, of_faults=True)
+        self.positions = [(lag.group, [(row.committed, row.log_end) for row in lag.partitions]) for lag in groups]
         shares = {group.group.name: group for group in groups if group.group.kind == SHARE}
         return GroupReadings(
             backlogs_of(map(self._monitor.judge, groups)),

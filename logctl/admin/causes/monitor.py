@@ -31,6 +31,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.idle_backoff import FOR_FIGURES
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
 
@@ -119,6 +120,7 @@ class CauseMonitor:
             self._unread[_GROUPS] = view.silent[min(silent)]
             self._reader.skip()
             return
+        before_bytes = cluster.client.traffic_bytes
         with self._reading(_GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
             groups = self._reader.read(cluster, deadline)
             if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
@@ -130,6 +132,10 @@ class CauseMonitor:
             topics = {entry.topic for backlog in backlogs for entry, _ in backlog.partitions}
             self._retention = read_retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
+        positions = None if _GROUPS in self._unread else self._reader.positions
+        self._reuse.keep_if_idle(
+            "lag", view.taken_s, positions, cluster.client.traffic_bytes - before_bytes, FOR_FIGURES
+        )
 
     def _with_limit_ages(self, evidence: Evidence) -> Evidence:
         retention, seen_ms = {}, {}
