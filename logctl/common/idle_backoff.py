@@ -17,9 +17,9 @@ class IdleBudget(NamedTuple):
     max_pause_s: float
 
 
-FOR_FIGURES: Final = IdleBudget(1500.0, 30.0)
+FOR_FIGURES: Final = IdleBudget(1300.0, 45.0)
 """For offsets, sizes and other data that changes with the clients' traffic."""
-FOR_SETTINGS: Final = IdleBudget(300.0, 120.0)
+FOR_SETTINGS: Final = IdleBudget(300.0, 300.0)
 _MIN_PAUSE_S: Final = 5.0
 """A shorter pause saves too little to be worth older data."""
 

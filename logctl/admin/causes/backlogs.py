@@ -44,6 +44,8 @@ class BacklogReader:
     def read(self, cluster: Cluster, deadline: Deadline) -> GroupReadings:
         groups, self.failures, _ = self._monitor.look(cluster, deadline, of_faults=True)
         self.positions = [(lag.group, [(row.committed, row.log_end) for row in lag.partitions]) for lag in groups]
+        if any(lag.group.members and lag.total for lag in groups):
+            self.positions = None  # a stall must be timed
         shares = {group.group.name: group for group in groups if group.group.kind == SHARE}
         return GroupReadings(
             backlogs_of(map(self._monitor.judge, groups)),

@@ -147,6 +147,7 @@ RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
 _SETTINGS_REUSE: Final = 1000
 _REUSED: Final = {
     "log_dirs": ("log_dirs", 150),
+    "coordinators": ("coordinator_faults", _SETTINGS_REUSE),
     "factors": ("factors", _SETTINGS_REUSE),
     "throttles": ("throttles", _SETTINGS_REUSE),
     "listeners": ("open_listeners has_remote_storage", _SETTINGS_REUSE),
@@ -292,6 +293,7 @@ def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
         return False
     blocked = any(transaction.is_older_than(LONG_TRANSACTION_MS) for transaction in earlier.transactions)
     faults = {
+        "coordinators": earlier.coordinator_faults or earlier.topics != view.topics,
         "throttles": any(earlier.throttles),
         "compaction": earlier.uncompacted,
         "transactions": blocked,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -86,6 +86,13 @@ def _topics(session: Session, visible: Sequence[str]) -> ReadItems:
 
 _last_seen: dict[tuple[Address, ...], tuple[ClusterView, IncidentLog]] = {}
 """By bootstrap addresses: a cluster that does not answer has no id."""
+
+
+def topic_names(session: Session) -> Collection[str]:
+    """Return the topics that the last health check saw. The cluster is asked only before the first check."""
+    if seen := _last_seen.get(tuple(session.cluster.client.bootstrap)):
+        return seen[0].topics
+    return {topic.name for topic in session.cluster.refresh(session.deadline, None).topics}
 
 
 def _diagnose_silence(session: Session, error: LogctlError) -> Item:
@@ -176,7 +183,10 @@ def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _lag_state(value: ReadItems) -> object:
-    """Return the groups without their ages, which grow in an idle cluster too."""
+    """Return the groups without their ages, which grow in an idle cluster too. A stall must be timed, so a running
+    group with lag is never idle."""
+    if any(group["member_count"] and group["total_lag"] for group in value.items):
+        return None
     return [
         (group["name"], group["state"], group["total_lag"], [row["committed"] for row in group["partitions"]])
         for group in value.items

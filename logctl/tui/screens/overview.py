@@ -28,7 +28,7 @@ from logctl.tui.data.cluster_state import (
     state_of,
 )
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import CHANGES, HEALTH, LAG, PRODUCE_RATE, read_rows
+from logctl.tui.data.sources import CHANGES, HEALTH, LAG, PRODUCE_RATE, all_items, read_rows, topic_names
 from logctl.tui.data.trends import BYTES_IN, BYTES_OUT
 from logctl.tui.screens.audit import change_style, change_time
 from logctl.tui.screens.brokers import broker_remedies, broker_state_column, load_columns
@@ -81,8 +81,7 @@ def _read_topic_figures(session: Session, visible: Sequence[str]) -> ReadItems:
     """Size and retention. `visible` also has the rows of the other panels."""
     from logctl.admin.topics.figures import FigureMeter, retention_text
 
-    known = {topic.name for topic in session.cluster.refresh(session.deadline, None).topics}
-    topics = sorted(known.intersection(visible))
+    topics = sorted(set(visible).intersection(topic_names(session)))
     if not topics:
         return ReadItems(())
     sizes: Mapping[str, Item] = {}
@@ -100,7 +99,9 @@ def _read_topic_figures(session: Session, visible: Sequence[str]) -> ReadItems:
     )
 
 
-_TOPIC_FIGURES: Final = PolledSource("figures of busy topics", 15.0, _read_topic_figures, of_window=True)
+_TOPIC_FIGURES: Final = PolledSource(
+    "figures of busy topics", 15.0, _read_topic_figures, of_window=True, state=all_items
+)
 
 
 class Overview(ResourceView):
