@@ -20,6 +20,7 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.folders import NoHome, state_home
 
 _LONGEST_DAYS: Final = 3650
+_SAMPLED_KINDS: Final = ("group-stalled", "group-stopped", "group-falling-behind")
 
 
 class Mute(NamedTuple):
@@ -36,18 +37,21 @@ class Mute(NamedTuple):
 
 
 def mute_of(cause: Mapping[str, Any], until_ms: int) -> Mute:
-    """Return a mute for the cause in its present state. A group without members alternates between a note and a
-    warning with the writes to its topics, so its mute covers both."""
-    is_idle_group = cause["kind"] == "group-stopped" and cause["severity"] == "info"
-    return Mute(cause["name"], until_ms, "warning" if is_idle_group else cause["severity"], cause["extent"])
+    """Return a mute for the cause in its present state. A note on a group becomes a warning as soon as more samples
+    confirm it, so its mute covers both."""
+    is_group_note = cause["kind"].startswith("group-") and cause["severity"] == "info"
+    return Mute(cause["name"], until_ms, "warning" if is_group_note else cause["severity"], cause["extent"])
 
 
 def mutes_for(wanted: str, causes: Sequence[Cause], until_ms: int) -> list[Mute]:
-    """Return mutes for the causes with this name or subject. A full name need not be among the causes."""
+    """Return mutes for the causes with this name or subject. A full name need not be among the causes, and neither
+    need a group: its faults that take several samples to see are then muted."""
     if matching := [cause for cause in causes if wanted in (cause["name"], cause["subject"])]:
         return [mute_of(cause, until_ms) for cause in matching]
     kind, _, subject = wanted.partition(" ")
-    if kind in KINDS and subject:
+    if kind == "group" and subject:
+        return [Mute(f"{sampled_kind} {wanted}", until_ms) for sampled_kind in _SAMPLED_KINDS]
+    if kind in KINDS and subject and (subject.startswith("group ") or not kind.startswith("group-")):
         return [Mute(wanted, until_ms)]
     reported = listed([repr(cause["name"]) for cause in causes], 10) if causes else "none"
     raise OperationFailed(

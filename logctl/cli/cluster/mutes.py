@@ -10,6 +10,7 @@ from logctl.admin.causes.model import LEVELS, Level
 from logctl.admin.listings.columns import moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
 from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import duration_text
 from logctl.cli.shell import output
 from logctl.cli.shell.command import cluster_command, reading
 from logctl.client.deadline import now_ms
@@ -54,7 +55,7 @@ def mute_command(
         typer.Option(
             "--up-to",
             metavar="info|warning|critical",
-            help="The highest severity to mute. Default: the cause's severity, or warning if it is not reported now.",
+            help="The highest severity to mute. Default: the cause's severity; at least warning for a group.",
         ),
     ] = None,
 ) -> None:
@@ -64,10 +65,11 @@ def mute_command(
 
     \b
     Example:
-      logctl cluster mute 'group nightly' --for 30d --reason 'runs once a day'
+      logctl cluster mute 'group-stopped group nightly' --for 30d --reason 'runs once a day'
     """
     from logctl.admin.catalogue.read_registry import find_read
     from logctl.admin.causes.mutes import change_mutes, mute_duration_ms, mutes_for
+    from logctl.admin.groups.groups import group_names, unknown_group
 
     if up_to is not None and up_to not in LEVELS:
         raise UsageError(f"--up-to {up_to}: expected info, warning or critical")
@@ -75,8 +77,15 @@ def mute_command(
     [health] = find_read("cluster health").poller({})(session).items
     mutes = mutes_for(cause, health["causes"], now_ms() + duration_ms)
     mutes = [mute._replace(reason=reason, severity=up_to or mute.severity) for mute in mutes]
-    change_mutes(health["name"], now_ms(), add=mutes)
     reported = {entry["name"] for entry in health["causes"]}
+    if mutes[0].name.startswith("group-") and mutes[0].name not in reported:
+        group, groups = mutes[0].name.split(" ", 2)[2], group_names(session.cluster, session.renewed().deadline)
+        if group not in groups and cause.startswith("group "):
+            raise unknown_group(group, groups)
+        if group not in groups:
+            session.front_end.warn(f"no group is named {group!r} yet; a mute takes a name, not a pattern")
+    change_mutes(health["name"], now_ms(), add=mutes)
+    duration = duration_text(duration_ms) or duration
     for mute in mutes:
         remark = "" if mute.name in reported else "; this cause is not reported now"
         output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")

@@ -44,3 +44,16 @@ def test_a_damaged_file_is_reported_and_kept(tmp_path, content):
     with pytest.raises(OperationFailed, match="the file is damaged"):
         change_mutes("a", 0, add=[Mute("name", 10)])
     assert path.read_text() == content
+
+
+@pytest.mark.parametrize(("kind", "is_noted"), [("group-stalled", True), ("group-falling-behind", False)])
+def test_a_mute_from_a_single_sample_covers_the_warning_that_a_watcher_gives(kind, is_noted):
+    warning = {"name": f"{kind} group a", "kind": kind, "subject": "group a", "severity": "warning", "extent": 1}
+    mutes = mutes_for("group a", [warning | {"severity": "info"}] if is_noted else [], 77)
+    assert any(mute.name == warning["name"] and mute.covers(warning) for mute in mutes)
+
+
+@pytest.mark.parametrize("name", ["group-stopped nightly", "group-stopped topic nightly"])
+def test_a_name_that_no_cause_can_have_is_refused(name):
+    with pytest.raises(OperationFailed):
+        mutes_for(name, [], 77)
