@@ -238,11 +238,22 @@ def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
     }
 
 
+def _unknown_sums(lags: list[GroupLagFacts]) -> str:
+    from logctl.admin.wording import listed
+
+    if not (groups := [lag["group"] for lag in lags if lag["records"] is None and lag["unknown"]]):
+        return ""
+    return (
+        f"in `lags`, `records` is null for groups that have partitions without a committed offset: {listed(groups)}; "
+        "`logctl group lag` shows these partitions, and `records_at_least` leaves them out"
+    )
+
+
 @read(
     LAG,
     example="billing --for 30s\n--topic orders --summary\n--summary --lag '>1000' --time-lag '>5m' --fail-on stopped",
     watch=Repeat(),
-    fact=RowsFact("lags", GroupLagFacts, _lag_facts, reserved=False),
+    fact=RowsFact("lags", GroupLagFacts, _lag_facts, reserved=False, caveat=_unknown_sums),
 )
 def lag(
     session: Session,

@@ -36,13 +36,15 @@ Poll = Callable[["Session"], View]
 
 class RowsFact(NamedTuple):
     """A playbook variable that holds the rows of a read with `arguments`. `fields`: the TypedDict of an entry, which
-    `of_row` makes of a row. A playbook's own variable takes precedence over a fact that is not `reserved`."""
+    `of_row` makes of a row. A playbook's own variable takes precedence over a fact that is not `reserved`.
+    `caveat` gives a warning about the entries, or an empty text."""
 
     name: str
     fields: type
     of_row: Callable[[Any], Mapping[str, Any]] = dict
     reserved: bool = True
     arguments: Mapping[str, Any] = MappingProxyType({})
+    caveat: Callable[[list[Any]], str] = lambda entries: ""
 
 
 class SnapshotFact(NamedTuple):

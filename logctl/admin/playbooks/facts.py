@@ -115,8 +115,11 @@ def _from_item(session: Session, read: RegisteredRead, fact: ItemFact) -> Any:
 
 
 def _from_rows(session: Session, read: RegisteredRead, fact: RowsFact) -> list[Mapping[str, Any]]:
-    view = read.poller(fact.arguments)(session)
+    without_notes = session.front_end._replace(note=lambda message: None)  # notes advise options of the shell
+    view = read.poller(fact.arguments)(session._replace(front_end=without_notes))
     entries = [fact.of_row(row) for row in view.items]
+    if caveat := fact.caveat(entries):
+        session.cluster.warn_operator(caveat)
     for failure in view.errors.values():
         raise Unreachable(failure.message, failure.hint)  # `until` waits; no condition is judged on a part of the rows
     return entries

@@ -62,7 +62,10 @@ def test_a_partition_without_a_commit_makes_the_sum_a_minimum(logctl, session, t
     commit(logctl, topic, topic, 0)
     logctl("topic", "alter", topic, "--partitions", "2", "-y")
     logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
+    warnings = []
+    session.cluster.warn_operator = warnings.append
     words, metrics = agreed(logctl, session, topic)
+    assert any("records_at_least" in warning for warning in warnings)
     assert (words, "partitions_without_commit{" in metrics) == ([None, "never-committed"], True)
     assert [fact_of(session, topic)[field] for field in ("records", "time_ms", "records_at_least")] == [None, None, 0]
     assert "total lag at least 0" in logctl("group", "lag", topic).out
@@ -97,6 +100,15 @@ def test_a_terminal_gets_a_verdict_without_options(logctl, bootstrap, session, t
     with member(bootstrap, topic, topic):
         [group] = find_read("group lag").poller({"groups": [topic]})(session._replace(on_terminal=True)).items
     assert group["diagnosis"] == "stalled"
+
+
+def test_a_filter_lists_a_consumer_that_hangs_before_its_first_commit(logctl, bootstrap, topic, monkeypatch):
+    monkeypatch.setattr("logctl.admin.groups.lag.verdict.MAX_PATIENCE_S", 0.2)
+    monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
+    with member(bootstrap, topic, topic):
+        logctl("record", "produce", topic, stdin=lines(range(5)))
+        [group] = lag(logctl, topic, "--lag", ">1", "--fail-on", "any", code=1)
+    assert (group["diagnosis"], group["progress"]) == ("stalled", "never-committed")
 
 
 def test_an_idle_group_is_fetched_for_only_once(logctl, session, topic):

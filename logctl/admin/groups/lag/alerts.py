@@ -52,8 +52,8 @@ class Alerts(NamedTuple):
 
     @property
     def needs_samples(self) -> bool:
-        """Return whether --fail-on covers a verdict that a single sample may not give."""
-        return self.fail_on not in (None, FailOn.ANY, FailOn.NOT_READY)
+        """Return whether --fail-on depends on a verdict that a single sample may not give."""
+        return self.fail_on not in (None, FailOn.NOT_READY)
 
     def holds(self, group: Mapping[str, Any]) -> bool:
         """Return whether the group is listed: it meets the limits, or it is stalled with a lag that may meet them."""

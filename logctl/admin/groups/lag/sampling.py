@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups
-from logctl.admin.groups.lag.alerts import Alerts
+from logctl.admin.groups.lag.alerts import Alerts, FailOn
 from logctl.admin.groups.lag.listing import group_item
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.monitor import LagMonitor
@@ -67,7 +67,8 @@ def _undecided(monitor: LagMonitor, lags: FoundGroups, limits: Alerts, waited_s:
     anyway."""
     now_ms = int(time.time() * 1000)
     items = [(judged, group_item(judged, now_ms, True)) for judged in map(monitor.judge, lags.groups)]
-    if limits.fails(item for judged, item in items if judged.verdict.is_confirmed and limits.holds(item)):
+    is_any = limits.fail_on is FailOn.ANY  # then only a stall can add a group, whose lag is partly unknown
+    if limits.fails(item for judged, item in items if (is_any or judged.verdict.is_confirmed) and limits.holds(item)):
         return
     for judged, item in items:
         is_shown = limits.holds(item) or limits.is_uncertain(item)
@@ -78,7 +79,7 @@ def _undecided(monitor: LagMonitor, lags: FoundGroups, limits: Alerts, waited_s:
         for entry, verdict in zip(judged.found.partitions, judged.partitions, strict=True):
             if is_awaited and waited_s < _worth_waiting_s(entry, verdict):
                 yield item["name"], entry.topic, entry.partition, None
-            if minds_blocking and verdict.may_block:
+            if minds_blocking and not is_any and verdict.may_block:
                 yield item["name"], entry.topic, entry.partition, entry.end
 
 
