@@ -23,7 +23,7 @@ from logctl.common.errors import LogctlError
 class RunningMove(NamedTuple):
     """A partition that is being moved. `rest`: the move with the bytes that each new replica still lacks.
     `total_bytes`: what all added replicas will have together, `copied_bytes`: what they have; None where a broker did
-    not report it. `stuck`: why it cannot end."""
+    not report it. `stuck`: why it cannot end. `starved`: why it makes no progress, unless it waits for its turn."""
 
     rest: ReplicaMove
     copied_bytes: int | None = None
@@ -32,6 +32,7 @@ class RunningMove(NamedTuple):
     left: TimeLeft | None = None
     throttle_bytes_per_s: int | None = None
     stuck: str = ""
+    starved: str = ""
 
 
 class RunningMoves(NamedTuple):
@@ -62,6 +63,7 @@ class MoveMonitor:
     def __init__(self) -> None:
         self._each: dict[TopicPartition, CopyHistory] = defaultdict(CopyHistory)
         self._all = CopyHistory()
+        self._competing: dict[frozenset[TopicPartition], CopyHistory] = {}
         self._sizes: dict[TopicPartition, tuple[int, int]] = {}
         """Copied and total bytes, as last seen."""
 
@@ -90,7 +92,33 @@ class MoveMonitor:
         moves = [self._measured(place, move, seen, throttles) for place, move in sorted(moving.items())]
         if len(self._each) > known:
             self._all = CopyHistory()  # another wave is no growth of logs
-        return self._together(moves, seen.at_s)
+        return self._together(self._with_starved(moves, seen.at_s), seen.at_s)
+
+    def _with_starved(self, moves: list[RunningMove], at_s: float) -> list[RunningMove]:
+        """Mark the moves without progress. The moves from one broker share a throttle, as do the moves to one broker,
+        so a move only waits for its turn while either set advances."""
+        sides = {
+            move.rest.place: [("from", move.rest.leader), *(("to", broker) for broker in move.rest.adding)]
+            for move in moves
+            if move.total_bytes is not None
+        }
+        by_side: dict[tuple[str, int], set[TopicPartition]] = defaultdict(set)
+        for place, of_move in sides.items():
+            for side in of_move:
+                by_side[side].add(place)
+        competing = set(map(frozenset, by_side.values()))
+        if len(sides) == len(moves):  # a broker that misses a sample must not end a history
+            self._competing = {places: self._competing[places] for places in competing & self._competing.keys()}
+        for places in competing:
+            copied, total = (sum(self._sizes[place][field] for place in places) for field in (0, 1))
+            self._competing.setdefault(places, CopyHistory()).add(at_s, copied, total)
+        reasons = {side: self._competing[frozenset(places)].stuck for side, places in by_side.items()}
+        starved = {
+            place: self._each[place].stuck or ("" if self._each[place].time_left() else reasons[of_move[0]])
+            for place, of_move in sides.items()
+            if all(reasons[side] for side in of_move)
+        }
+        return [move._replace(starved=starved.get(move.rest.place, "")) for move in moves]
 
     def _measured(
         self, place: TopicPartition, one: PartitionReassignment, seen: SeenReplicas, throttles: Throttles

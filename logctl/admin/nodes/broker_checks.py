@@ -94,9 +94,10 @@ def _not_looked_at(view: ClusterView) -> Iterator[HealthFinding]:
 
 
 def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    """Report the moves that `reassign status` calls stuck, and note the moves whose progress is not known yet."""
+    """Report the moves that cannot finish or make no progress, and note the moves whose progress is not known yet."""
     unwatched, progress = [], view.move_progress
     obstacles = {move.rest.place: move.stuck for move in progress.moves if move.stuck} if progress else {}
+    starved = {move.rest.place: move.starved for move in progress.moves} if progress else {}
     for (topic, number), move in sorted(view.moves.items()):
         gone = [broker for broker in move.adding if broker not in view.brokers]
         subject = f"partition {topic}-{number}"
@@ -107,8 +108,8 @@ def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthF
         elif obstacle := obstacles.get((topic, number)):
             hint = f"repair that fault, or run `logctl reassign cancel {topic}:{number}`"
             yield finding_of(FindingSeverity.WARNING, subject, f"the reassignment cannot finish: {obstacle}", hint)
-        elif progress and progress.stuck and not obstacles:
-            yield finding_of(FindingSeverity.WARNING, subject, progress.stuck, _what_holds_back(view.throttles, topic))
+        elif reason := starved.get((topic, number)):
+            yield finding_of(FindingSeverity.WARNING, subject, reason, _what_holds_back(view.throttles, topic))
         elif progress is None or progress.bytes_per_s is None:
             unwatched.append(f"{topic}:{number}")
     if unwatched:

@@ -237,12 +237,25 @@ def look(
             budget = FOR_SETTINGS if factor == _SETTINGS_REUSE else FOR_FIGURES
             reuse.keep_if_idle(part, view.taken_s, _idle_state(part, view), read_bytes, budget)
     view = view._replace(unseen=unseen)
+    if "moves" in unseen and earlier is not None:
+        view = view._replace(moves=_unchanged_moves(earlier, view))
     if "moves" in wanted and "moves" not in unseen:
         with suppress(LogctlError):
             limit = deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
             view = _without_ended_moves(cluster, view, limit)
             view = _with_throttle_owner(cluster, view, earlier, limit)
     return view
+
+
+def _unchanged_moves(earlier: ClusterView, view: ClusterView) -> dict[TopicPartition, PartitionReassignment]:
+    """Return the earlier moves whose partitions are unchanged, so that their new replicas do not count as lagging."""
+    unchanged = {
+        (name, partition.number)
+        for name in {name for name, _ in earlier.moves} & earlier.topics.keys() & view.topics.keys()
+        for partition, before in zip(view.topics[name].partitions, earlier.topics[name].partitions, strict=False)
+        if partition == before
+    }
+    return {place: move for place, move in earlier.moves.items() if place in unchanged}
 
 
 def _without_ended_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Backlog, Evidence
 from logctl.admin.causes.growth import GrowthMeter
@@ -9,6 +10,7 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.health import ClusterView
 from logctl.client.admin.group_kinds import Member
@@ -95,3 +97,7 @@ def backlog(word, *, name="fraud", member=MEMBER, age_ms=100_000, start=0, rates
     entry = PartitionLag("orders", 1, 5078, -1, "", start, 6078, 6078, member)
     entry = entry._replace(oldest_ms=NOW_MS - age_ms, oldest_offset=offset)
     return Backlog(name, int(member is not None), ((entry, LagVerdict(word, "", *rates, **verdict)),))
+
+
+def starved_move(number):
+    return RunningMoves([RunningMove(ReplicaMove(("orders", number), (1,), (2,), 1), starved="no data was copied")])

@@ -16,13 +16,13 @@ from support.fakes.cluster_views import (
     commands,
     directory,
     quorum,
+    starved_move,
     titles,
     topic,
 )
 
 from logctl.admin.causes.listing import HEALTH, folded, health_item
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.moves.monitor import RunningMoves
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
@@ -160,7 +160,7 @@ THROTTLES = Throttles({"orders": REPLICAS}, {1: dict.fromkeys(RATES, MIB)}, {})
         ),
         (
             {"moves": {("orders", 0): PartitionReassignment((3,), ())}, "throttles": THROTTLES,
-             "move_progress": RunningMoves(stuck="no data was copied")},
+             "move_progress": starved_move(0)},
             "other", "A reassignment is stuck", "reassign status",
         ),
     ],

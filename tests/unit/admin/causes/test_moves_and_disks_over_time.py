@@ -9,6 +9,7 @@ from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
+from logctl.admin.nodes.health import _unchanged_moves
 from logctl.admin.nodes.health_monitor import HealthMonitor
 from logctl.client.routing import PartitionReassignment
 
@@ -97,3 +98,23 @@ def test_a_fault_is_named_within_two_minutes_and_stays_named(reason):
         random = Random(seed)
         by_time = warnings(random, FAULTS[reason](random))
         assert all(reason in text for at_s, text in by_time.items() if at_s >= 100), seed
+
+
+@pytest.mark.parametrize("other_rate", [KIB, 9 * MIB])
+def test_only_the_starved_one_of_two_moves_is_stuck(other_rate):
+    monitor, other = HealthMonitor(["stuck-moves"]), ("other", 0)
+    moving = SOUND._replace(
+        topics=topic("orders", 1, (1,), (2, 1)) | topic("other", 2, (2,), (1, 2)),
+        moves={PLACE: PartitionReassignment((2,), (1,), (2, 1)), other: PartitionReassignment((1,), (2,), (1, 2))},
+    )
+    for at_s in range(0, 100, 10):
+        sizes = {1: {PLACE: GIB + at_s * MIB, other: at_s * other_rate}, 2: {PLACE: at_s * KIB, other: GIB}}
+        log_dirs = {broker: directory(broker, held, 50 * GIB) for broker, held in sizes.items()}
+        report = monitor.report(moving._replace(log_dirs=log_dirs, taken_s=at_s))
+    assert [finding.subject for finding in report.findings] == ["partition orders-0"]
+
+
+def test_a_move_that_cannot_be_listed_is_kept_until_its_partition_changes():
+    earlier = move(Random(0), 0)(0)
+    assert _unchanged_moves(earlier, SOUND._replace(topics=earlier.topics)) == earlier.moves
+    assert _unchanged_moves(earlier, SOUND._replace(topics=topic("orders", 2, (2,), (2,)))) == {}

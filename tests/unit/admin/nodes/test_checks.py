@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from support.fakes.cluster_views import starved_move
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.moves.monitor import RunningMoves
@@ -199,7 +200,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "stuck-moves",
         changed(
             moves={("orders", 1): PartitionReassignment((2,), (1,))},
-            move_progress=RunningMoves(stuck="no data was copied"),
+            move_progress=starved_move(1),
         ),
         "warning",
         "partition orders-1",
@@ -421,9 +422,7 @@ def test_the_missing_replicas_of_an_internal_topic_are_added_by_a_command() -> N
 
 
 def test_a_stuck_reassignment_is_reported_with_its_throttle() -> None:
-    stuck = changed(
-        moves={("orders", 1): PartitionReassignment((2,), (1,))}, move_progress=RunningMoves(stuck="no data was copied")
-    )
+    stuck = changed(moves={("orders", 1): PartitionReassignment((2,), (1,))}, move_progress=starved_move(1))
     [found] = judge(stuck, ["stuck-moves"])
     assert found.hint.startswith("the reassignment is not throttled")
     throttles = Throttles({"orders": REPLICAS}, {1: {RATES[0]: 5000}, 2: {RATES[1]: 4000}}, {})
