@@ -99,7 +99,7 @@ Patience = Annotated[
     str | None,
     Argument(
         "How long an offset may stand still before it is stalled, or a transaction stay open before it blocks. "
-        "Default: 90s or two of the group's commit intervals; 30s if the consumer reads its other partitions.",
+        "Default: 90s or 2.5 of the group's commit intervals; 30s if the consumer reads its other partitions.",
         "DURATION",
     ),
 ]

@@ -78,7 +78,7 @@ def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
         return False
     return (
         bool(entry.lag)
-        or verdict.progress == "overdue"
+        or verdict.progress in ("overdue", "rebalancing")
         or verdict.word in ("stalled", "stopped", "redelivering", "blocked")
     )
 

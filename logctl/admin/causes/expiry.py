@@ -34,32 +34,35 @@ def expiry_threats(
     threats = []
     for entry, verdict in backlog.partitions:
         rules = retention.get(entry.topic)
-        if rules is None or not rules.deletes or verdict.word == "unsubscribed" or not _unread_share(verdict):
+        if rules is None or not rules.deletes or verdict.word == "unsubscribed":
             continue
-        by_size = _by_size(entry, verdict, rules.retention_bytes, sizes.get(entry[:2]))
-        near = filter(None, (_by_time(entry, verdict, rules.retention_ms, now_ms), by_size))
-        threats += [threat._replace(is_confirmed=verdict.word is not None) for threat in near]
+        is_known = verdict.word is not None
+        if by_time := _by_time(entry, verdict, rules.retention_ms, now_ms):
+            threats.append(by_time._replace(is_confirmed=is_known or verdict.aging > 0))
+        if by_size := _by_size(entry, verdict, rules.retention_bytes, sizes.get(entry[:2])):
+            threats.append(by_size._replace(is_confirmed=is_known))
     return sorted(threats, key=lambda threat: (not threat.is_confirmed, threat.left_ms is None, threat.left_ms))
 
 
 def _unread_share(verdict: LagVerdict) -> float:
-    """Return the share of the produced records that the group does not read; 1 for a group without progress.
-    For a group that catches up, return how fast its unread records age all the same."""
-    if verdict.aging:
-        return verdict.aging
+    """Return the share of the produced records that the group does not read; 1 for a group without progress."""
+    if verdict.aging and verdict.word == "ok":
+        return 0.0
     if not verdict.commit_rate:
         return 1.0
     return max(0.0, 1 - verdict.commit_rate / verdict.produce_rate) if verdict.produce_rate else 0.0
 
 
 def _by_time(entry: PartitionLag, verdict: LagVerdict, limit_ms: int, now_ms: int) -> ExpiryThreat | None:
-    if limit_ms < 0 or entry.oldest_ms is None:
+    aging = max(verdict.aging, _unread_share(verdict))
+    if limit_ms < 0 or entry.oldest_ms is None or not aging:
         return None
     age_ms = now_ms - entry.oldest_ms
-    left_ms = max(0, limit_ms - age_ms) / _unread_share(verdict)
+    left_ms = max(0, limit_ms - age_ms) / aging
     if left_ms > max(limit_ms / 4, min(_HOUR_MS, limit_ms / 2)):
         return None
-    if verdict.aging and (left_ms > (verdict.catch_up_s or 0.0) * 1000 or age_ms > 2 * limit_ms):
+    is_in_time = verdict.catch_up_s is not None and left_ms > verdict.catch_up_s * 1000
+    if verdict.aging and not verdict.never and (is_in_time or age_ms > 2 * limit_ms):
         return None  # the group is done in time, or the records were that old when they were written
     longer = {"retention.ms": duration_setting(3 * max(limit_ms, age_ms))}
     return ExpiryThreat(entry.topic, left_ms, duration_text(limit_ms), longer)
@@ -67,7 +70,7 @@ def _by_time(entry: PartitionLag, verdict: LagVerdict, limit_ms: int, now_ms: in
 
 def _by_size(entry: PartitionLag, verdict: LagVerdict, limit_bytes: int, size_bytes: int | None) -> ExpiryThreat | None:
     records = (entry.log_end or 0) - (entry.start or 0)
-    if limit_bytes < 0 or records <= 0 or verdict.aging:
+    if limit_bytes < 0 or records <= 0 or not _unread_share(verdict):
         return None
     record_bytes = entry.record_bytes if size_bytes is None else size_bytes / records
     unread_bytes = record_bytes * (entry.lag or 0)

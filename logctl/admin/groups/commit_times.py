@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import pairwise
-from statistics import median_high
+from statistics import median_low
 from typing import Final, NamedTuple
 
 from logctl.admin.records.sample import Span, glance
@@ -101,7 +101,7 @@ def summary_of(
         moved_ms[place] = max(moves, default=logged[0]).at_ms
         if len(logged) >= _COMMITS_NEEDED:
             gaps_ms = (later.at_ms - earlier.at_ms for earlier, later in pairwise(logged[-_COMMITS_KEPT:]))
-            intervals_ms.append(max(0, median_high(gaps_ms)))
+            intervals_ms.append(max(0, median_low(gaps_ms)))
             latest = logged[-_COMMITS_NEEDED:]
             is_forward = all(earlier.offset <= later.offset for earlier, later in pairwise(latest))
             is_self_assigned |= is_forward and latest[0].at_ms > (changed_ms or 0)

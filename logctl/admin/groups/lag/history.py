@@ -17,7 +17,8 @@ from statistics import median_low
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
-from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, thin
+from logctl.admin.groups.lag.rebalances import Rebalances
+from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, thin
 from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.client.positions import TopicPartition
@@ -31,6 +32,8 @@ _DOWNTIME_S: Final = 25.0
 """A consumer that starts after this time without members gets the whole patience."""
 _REWIND_SHOWN_S: Final = 120.0
 _AGING_S: Final = 20.0
+_SHORT_GAP_S: Final = 50.0
+"""Up to this time between two samples, a failed read is likelier a slow answer than an outage."""
 _WAITS_KEPT: Final = 16
 
 
@@ -80,8 +83,13 @@ class GroupHistory:
         """The end of each partition without a commit when it was first seen with a member."""
         self.record_times: dict[TopicPartition, list[tuple[float, int]]] = {}
         """The time of some recent moves of each position, with the timestamp of the record behind the move."""
-        self.slow: set[TopicPartition] = set()
+        self.slow: dict[TopicPartition, SlowWord] = {}
         """The partitions whose consumer fell behind in the last verdict."""
+        self.slow_lag = 0
+        """The lag of those partitions when their trend was last measured."""
+        self.gap_s = -math.inf
+        """When a trend last had to start again, because offsets could not be read."""
+        self.rebalances = Rebalances()
         self.commits: RecentCommits | None = None
         self.retry_s = -math.inf
         """When to read `commits` again after a failure."""
@@ -155,13 +163,21 @@ class GroupHistory:
 
     def add(self, at_s: float, lag: GroupLag) -> None:
         earlier, is_first = self.lag, not self.samples
-        if self.is_interrupted or self.outage:
-            self.samples.clear()
         self._step_s = at_s - self.samples[-1].at_s if self.samples else 0.0
+        if self.outage or (self.is_interrupted and self._step_s > _SHORT_GAP_S):
+            self.samples.clear()
+            self._step_s, self.gap_s = 0.0, at_s
+        elif self.is_interrupted:
+            self._step_s /= 2  # the cluster may have refused commits for a part of the time
         self.lag, self.is_interrupted = self._with_abandoned(at_s, lag), False
         self._add_sample(at_s)
         if not is_first:
             self._follow_moves(at_s, earlier)
+        last = self.samples[-1]
+        is_held = bool(self.standstills) and self.samples[-2:][0].committed == last.committed
+        self.rebalances.add(self._step_s, last.is_rebalancing, is_held)
+        if UNKNOWN in last.ends:
+            self.gap_s = at_s
         self._follow_standstills(at_s, is_first)
         if lag.group.members:
             if not earlier.group.members and at_s - self._step_s - self.started_s >= _DOWNTIME_S:
@@ -268,7 +284,8 @@ class GroupHistory:
                     first_ends[place] = first_end
                     unread = unread or (entry.end or 0) > first_end
             if unread or (entry.end is None and place in self.standstills):
-                standstill = standstills[place] = self.standstills.get(place) or Standstill(0.0, is_first)
+                waited_s = min(SLACK_S, self._step_s / 2) if entry.committed is None else 0.0  # found a sample later
+                standstill = standstills[place] = self.standstills.get(place) or Standstill(waited_s, is_first)
                 if (owner := entry.member or joining) and owner.member_id != standstill.owner:
                     standstill.owner, standstill.overtaken = owner.member_id, 0
                     standstill.owner_count += 1

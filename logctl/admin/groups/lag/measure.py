@@ -219,6 +219,7 @@ def lag_of_groups(
         )
         for name in sorted(positions)
     ]
+    lags = with_losses_checked(coordinators, lags, deadline)
     if times is not False or without_markers:
         reader = TimeLagReader(0 if times is False else TIME_LAG_PARTITIONS_MAX)
         unread = reader.read(cluster, unread_ends(lags), deadline, is_unlimited=bool(times))
@@ -476,6 +477,26 @@ def _share_row(
         begins = min(front.offset, latest)
         latest = begins if front.is_exact else latest
     return row._replace(committed=begins, front_until=latest if lag != 0 and latest > begins else None)
+
+
+def with_losses_checked(coordinators: Coordinators, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
+    """Fetch the commits of running groups again if they lie before a partition's start, which is read later. Kafka
+    Streams deletes the records of its repartition topics as soon as it has committed them."""
+    running = (lag for lag in lags if lag.group.members and lag.group.kind != SHARE)
+    groups = {lag.group.name: lag.group for lag in running if any(entry.lost for entry in lag.partitions)}
+    positions = positions_of(coordinators, groups, {}, deadline) if groups else {}
+    return [_without_purged(lag, positions[lag.group.name]) if lag.group.name in positions else lag for lag in lags]
+
+
+def _without_purged(lag: GroupLag, topics: Entries) -> GroupLag:
+    """Move the positions that have since reached their partition's start to that start. The newer commit itself may
+    lie beyond the end that was read."""
+    later = {(topic, entry.partition_index): entry.committed_offset for topic in topics for entry in topics[topic]}
+    rows = (
+        row._replace(committed=row.start) if row.lost and later.get(row[:2], -1) >= (row.start or 0) else row
+        for row in lag.partitions
+    )
+    return lag._replace(partitions=tuple(rows))
 
 
 def with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:

@@ -39,7 +39,7 @@ class LagModel:
 
     def add(self, at_s: float, lags: Sequence[GroupLag], now_ms: int = 0) -> None:
         """Keep a sample. `at_s` is of any steady clock, and `now_ms` of the clock that timestamps are compared with.
-        For a group that the sample lacks, the time until its next sample does not count."""
+        For a group that the sample lacks, the time until its next sample counts at most in part."""
         self._now_ms = now_ms
         self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
         absent, self.histories = self.histories, {}

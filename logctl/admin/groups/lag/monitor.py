@@ -21,7 +21,7 @@ from logctl.common.errors import LogctlError
 _PROBE_EVERY_S: Final = 10.0
 _JOIN_MS: Final = 10_000
 """A new member may skip the records of this time, before it has looked up the end."""
-_RETRY_COMMITS_S: Final = 300.0
+_RETRY_COMMITS_S: Final = 60.0
 
 
 class LagMonitor:

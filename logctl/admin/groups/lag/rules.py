@@ -23,8 +23,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property, lru_cache
-from itertools import groupby, pairwise
-from operator import attrgetter
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.history import (
@@ -36,23 +35,25 @@ from logctl.admin.groups.lag.history import (
     consumer_of,
 )
 from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.rebalances import REBALANCING_SHARE
 from logctl.admin.groups.lag.trend import TREND_S, LagPoint, SlowWord, latest_until, slow_word
 from logctl.admin.groups.lag.verdict import PATIENCE_S, LagVerdict, patience_for
 from logctl.admin.groups.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 from logctl.client.admin.group_kinds import classic_subscriptions, topics_read
+from logctl.client.positions import TopicPartition
 
 _RATES_S: Final = 30.0
 _OVERTAKEN_S: Final = 30.0
 _OVERTAKEN_SAMPLES: Final = 5
-_REBALANCING_SHARE: Final = 0.7
-_LONG_REBALANCE_S: Final = 30.0
+_RECOVERED_SHARE: Final = 0.7
 _RESTART_S: Final = 60.0
 """How long a group in a crash loop may be without members."""
 
 _ALL_READ: Final = LagVerdict("ok", "the group has read all records")
 _KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
+_BETWEEN_REBALANCES: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
 _EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset", progress="never-committed")
 _NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
@@ -103,7 +104,7 @@ class GroupRules:
             if pace:
                 verdict = self._with_rates(verdict, index, entry, pace)
             verdicts.append(self._with_transaction(verdict, entry) if entry.held_back else verdict)
-        self._history.slow = {self._rows[index][:2] for index, pace in paces.items() if pace.slow}
+        self._keep_slow(paces)
         return verdicts
 
     def _verdict(self, index: int, entry: PartitionLag, pace: _Pace | None) -> LagVerdict:
@@ -118,7 +119,8 @@ class GroupRules:
         if verdict := _outside_log(entry):
             return verdict
         if standstill is None:
-            return _ALL_READ
+            is_between = self._history.rebalances.is_endless and self._is_written and not self._history.standstills
+            return _BETWEEN_REBALANCES if is_between else _ALL_READ
         if outage := self._history.outage:
             return LagVerdict(None, f"the consumer is not judged while {outage}")
         if not self._is_owned(entry, standstill) and (verdict := self._without_consumer(entry, standstill)):
@@ -245,17 +247,7 @@ class GroupRules:
     @cached_property
     def _keeps_rebalancing(self) -> bool:
         states = [sample.is_rebalancing for sample in self._history.samples if self._at_s - sample.at_s <= PATIENCE_S]
-        return sum(states) > _REBALANCING_SHARE * len(states)
-
-    @cached_property
-    def _loses_time_to_rebalances(self) -> bool:
-        """Return whether long rebalances follow each other, between which the group commits now and then."""
-        samples = self._history.samples
-        if not self._keeps_rebalancing or self._at_s - samples[0].at_s < PATIENCE_S:
-            return False
-        recent = (sample for sample in samples if self._at_s - sample.at_s <= PATIENCE_S)
-        runs = (list(run) for key, run in groupby(recent, attrgetter("is_rebalancing", "committed")) if key[0])
-        return any(len(run) > 2 and run[-1].at_s - run[0].at_s >= _LONG_REBALANCE_S for run in runs)
+        return self._history.rebalances.is_endless or sum(states) > REBALANCING_SHARE * len(states)
 
     # -- a position that moves -----------------------------------------------------------------------------------------
 
@@ -264,11 +256,15 @@ class GroupRules:
             return self._before_first_commit(entry, standstill)
         if entry.committed < (highest := self._history.rewinds.get(entry[:2], (0, 0.0))[0]):
             return LagVerdict("rewinding", f"the committed offset went back from {highest} to {entry.committed}")
-        if self._loses_time_to_rebalances:
+        if self._history.rebalances.is_endless:
             reason = f"the group keeps rebalancing, with {counted(entry.lag or 0, 'record')} unread"
             return LagVerdict("behind", reason, progress="rebalancing")
+        aging = self._history.aging(entry[:2])
         if pace and pace.slow:
-            return self._slow(pace)
+            return self._slow(pace)._replace(aging=aging)
+        if word := self._slow_before_gap.get(entry[:2]):
+            reason = "the consumer was too slow before a gap in the samples, and its lag is still high"
+            return LagVerdict(word, reason, never=True, aging=aging)
         still_s, earlier_s = standstill.still_s, self._earlier_still_s(entry, standstill)
         is_overdue = still_s > self._allowance_s
         if not is_overdue and self._keeps_up(index, entry, standstill):
@@ -276,9 +272,9 @@ class GroupRules:
         unread = f"{counted(entry.lag or 0, 'record')} unread"
         if pace and pace.has_moved and not (is_overdue or standstill.is_from_start):
             if pace.gain > 0:
-                return _catching_up(index, pace)._replace(aging=self._history.aging(entry[:2]))
+                return _catching_up(index, pace)._replace(aging=aging)
             reason = f"{unread}; the lag grows, but not yet for longer than a burst of records explains"
-            return LagVerdict(None, reason, progress="lag-growing", is_pending=True)
+            return LagVerdict(None, reason, progress="lag-growing", aging=aging, is_pending=True)
         reason = f"{unread}; a lag trend needs more than one sample"
         if pace:
             reason = f"{unread}; {duration_text(still_s * 1000)} without progress is too short to count as stalled"
@@ -302,6 +298,21 @@ class GroupRules:
             ) <= self._allowance_s
         interval_s = self._commits.interval_s if self._commits else None
         return interval_s is not None and age_s is not None and age_s <= 1.2 * min(interval_s, self._patience_s)
+
+    @cached_property
+    def _slow_before_gap(self) -> dict[TopicPartition, SlowWord]:
+        """Return the verdicts from before a gap in the samples, until there is a new trend or the lag has fallen."""
+        history = self._history
+        if not history.slow or self._at_s - history.gap_s > 2 * self._limits.trend_s:
+            return {}
+        lags = [entry.lag for entry in self._rows if entry[:2] in history.slow]
+        return history.slow if None in lags or sum(filter(None, lags)) >= _RECOVERED_SHARE * history.slow_lag else {}
+
+    def _keep_slow(self, paces: dict[int, _Pace]) -> None:
+        slow = {self._rows[index][:2]: pace.slow for index, pace in paces.items() if pace.slow}
+        if not self._slow_before_gap:
+            self._history.slow = slow
+            self._history.slow_lag = sum(self._rows[index].lag or 0 for index, pace in paces.items() if pace.slow)
 
     def _slow(self, pace: _Pace) -> LagVerdict:
         lag = counted(pace.lag, "record")

@@ -43,7 +43,7 @@ class LagVerdict(NamedTuple):
     """An open transaction can still make the verdict 'blocked'."""
     progress: Progress | None = None
     aging: float = 0.0
-    """The seconds by which the time lag grows in a second, although the consumer catches up in records."""
+    """The seconds by which the time lag grows in a second, while the consumer is reading."""
     is_pending: bool = False
     """Further samples will decide the verdict."""
     is_confirmed: bool = True
@@ -56,8 +56,8 @@ class LagVerdict(NamedTuple):
 
 
 def patience_for(interval_s: float) -> float:
-    """Return how long a position may stand still in a group that commits at this interval."""
-    return min(MAX_PATIENCE_S, max(PATIENCE_S, 2 * interval_s))
+    """Return how long a position may stand still in a group that commits at this interval. One commit may fail."""
+    return min(MAX_PATIENCE_S, max(PATIENCE_S, 2.5 * interval_s))
 
 
 def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int | None]) -> LagVerdict:

@@ -25,12 +25,14 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.measure import with_losses_checked
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.unread import TimeLagReader, UnreadRecords, with_unread
 from logctl.admin.nodes.health import unanswered
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition, edges
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import Declined, LogctlError, Unreachable
@@ -183,6 +185,10 @@ class ClusterReader:
         counts = Counter({name: len(topic.partitions) for name, topic in reading.topics.items()})
         sample = sample_of(commits, lags, counts, reading.ends)
         sample = with_unread(sample, reading.unread) if reading.unread else sample
+        with suppress(LogctlError):  # the losses are then reported as they were read
+            sample = self._group_worker.run(
+                lambda cluster, limit: with_losses_checked(Coordinators(cluster), sample, limit), deadline.left_s / 2
+            )
         self._groups.add(sample, time.monotonic(), now_ms())
         with suppress(LogctlError):  # as for a failure of a single probe
             self._group_worker.run(

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.groups.commit_times import LoggedCommit, summary_of
+from logctl.admin.groups.lag import measure
 from logctl.admin.groups.lag.listing import catch_up_text
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import LagModel
@@ -210,3 +211,43 @@ def test_rapid_looks_still_span_the_patience() -> None:
 def test_a_lag_that_may_be_a_transaction_marker_stalls_only_once_its_record_is_known() -> None:
     entries = row(0, 8, 9), row(0, 8, 9)._replace(oldest_offset=8)
     assert [judged_after(*[look(entry)] * 10).word for entry in entries] == [None, "stalled"]
+
+
+def words_by_time(row_at, is_read=lambda at_s: True):
+    model, words = LagModel(), {}
+    for at_s in range(0, 500, 10):
+        lag = look(row_at(at_s))
+        model.add(at_s, [lag] if is_read(at_s) else [])
+        if is_read(at_s):
+            words[at_s] = model.judge(lag).verdict.word
+    return words
+
+
+@pytest.mark.parametrize(("rate", "word"), [(0, "stalled"), (2, "falling-behind"), (5, "ok")])
+def test_a_group_is_judged_although_every_second_read_fails(rate, word):
+    words = words_by_time(lambda at_s: row(0, rate * at_s, 5 * at_s + 5), lambda at_s: at_s % 20 == 0)
+    assert words[200] == word
+
+
+def test_a_slow_consumer_keeps_its_verdict_across_an_outage():
+    words = words_by_time(lambda at_s: row(0, 2 * at_s, 5 * at_s), lambda at_s: not 150 < at_s < 250)
+    assert {word for at_s, word in words.items() if at_s >= 120} == {"falling-behind"}
+
+
+def test_a_commit_that_fails_once_and_then_comes_late_is_no_stall():
+    commits_s = 0, 60, 120, 180, 310, 370, 430, 490
+    words = words_by_time(lambda at_s: row(0, max(done_s for done_s in commits_s if done_s <= at_s), at_s + 1))
+    assert set(words.values()) <= {"ok", None}
+
+
+def test_the_pause_before_a_consumer_started_is_not_its_commit_interval():
+    commits = [LoggedCommit(at_s * 1000, at_s) for at_s in (0, 100, 105)]
+    assert summary_of({("t", 0): commits}, None, 0).interval_s == 5
+
+
+@pytest.mark.parametrize(("later", "lost"), [(5, 3), (12, 0)])
+def test_records_that_are_purged_after_their_commit_are_not_lost(monkeypatch, later, lost):
+    fetched = {"g": {"t": [SimpleNamespace(partition_index=0, committed_offset=later)]}}
+    monkeypatch.setattr(measure, "positions_of", lambda *_: fetched)
+    [lag] = measure.with_losses_checked(None, [look(row(0, 5, 9)._replace(start=8))], None)
+    assert lag.partitions[0].lost == lost

@@ -76,3 +76,10 @@ def test_a_healthy_client_gets_no_warning(story):
 def test_a_sick_client_is_named_within_two_minutes(story):
     first_s = {title: at_s for at_s, statement in reversed(list(statements(story, 5))) for title in statement.warnings}
     assert first_s.get(f"Group {GROUP} {SICK[story]}", record.DURATION_S) <= record.PLAY_AT_S + 120, first_s
+
+
+@pytest.mark.parametrize("every_s", [5, 10, 15, 20])
+def test_an_endless_rebalance_stays_named(every_s):
+    for at_s, statement in statements("endless-rebalance", every_s):
+        if at_s >= record.PLAY_AT_S + 120:
+            assert statement.warnings == [f"Group {GROUP} keeps rebalancing"], at_s
