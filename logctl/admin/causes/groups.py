@@ -12,7 +12,8 @@ from logctl.admin.causes.emergency_limits import restoring_remedies
 from logctl.admin.causes.evidence import Backlog, Evidence
 from logctl.admin.causes.expiry import expiry_threats
 from logctl.admin.causes.group_setup import setup_causes
-from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, positional, read_remedy
+from logctl.admin.causes.merging import with_groups_merged
+from logctl.admin.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.causes.settings import duration_setting
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
@@ -30,29 +31,16 @@ if TYPE_CHECKING:
     Judged = tuple[PartitionLag, LagVerdict]
 
 _HOUR_MS: Final = 3_600_000
-_SHOWN_GROUPS: Final = 5
 _SHOWN_PARTITIONS: Final = 5
 _STALL_TITLES: Final[Mapping[str | None, str]] = {
     "never-committed": "is stalled before its first commit",
     "restarting": "is stalled and keeps restarting",
     "rebalancing": "keeps rebalancing",
 }
-_PLURAL_TITLES: Final = {
-    "group-stalled": "are stalled",
-    "group-window-full": "have a full window",
-    "group-not-ready": "are not ready",
-    "group-dead-letters": "have an unfit dead-letter topic",
-    "group-gave-up": "have given up records",
-    "group-redelivering": "get many records again",
-    "group-stopped": "have no members",
-    "group-losing-records": "lose unread records",
-    "group-falling-behind": "fall behind",
-    "group-unsubscribed": "have offsets in topics that they do not read",
-}
 
 
 def group_causes(evidence: Evidence) -> Iterator[Cause]:
-    """The worst groups of each kind; the other groups of that kind are merged into one cause."""
+    """Yield the causes of groups. Only notes are merged, so that each warning can be found and muted."""
     by_kind: dict[str, list[Cause]] = {}
     for found in (*setup_causes(evidence), *_given_up(evidence)):
         by_kind.setdefault(found["kind"], []).append(found)
@@ -67,26 +55,13 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
                 amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
     for causes in by_kind.values():
-        causes.sort(key=lambda found: LEVELS.index(found["severity"]))
-        yield from (muted for muted in causes if muted["name"] in evidence.mutes)
-        causes[:] = [unmuted for unmuted in causes if unmuted["name"] not in evidence.mutes]
-        shown = len(causes) if len(causes) <= _SHOWN_GROUPS + 1 else _SHOWN_GROUPS
-        yield from causes[:shown]
-        if causes[shown:]:
-            yield _merged(causes[shown:])
-
-
-def _merged(causes: Sequence[Cause]) -> Cause:
-    kind = causes[0]["kind"]
-    return cause(
-        kind,
-        causes[0]["severity"],
-        "cluster",
-        f"{len(causes):,} more groups {_PLURAL_TITLES[kind]}",
-        listed(found["subject"].removeprefix("group ") for found in causes),
-        remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
-        extent=len(causes),
-    )
+        notes = []
+        for entry in causes:
+            if entry["severity"] == "info" and entry["name"] not in evidence.mutes:
+                notes.append(entry)
+            else:
+                yield entry
+        yield from with_groups_merged(notes)
 
 
 # -- a committed offset that does not move -----------------------------------------------------------------------------

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
+from logctl.admin.causes.merging import with_groups_merged
 from logctl.admin.causes.model import Cause
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
@@ -122,14 +123,15 @@ def folded(view: View, findings: Sequence[HealthFinding]) -> View:
 
 def _health_headline(item: Mapping[str, Any]) -> str:
     lines = [_verdict_line(item)]
-    for cause in item["causes"]:
-        lines += ["", f"muted: {cause['title']}"] if cause["muted_until_ms"] else _cause_lines(cause)
+    for cause in with_groups_merged(cause for cause in item["causes"] if not cause["muted_until_ms"]):
+        lines += _cause_lines(cause)
+    lines += (line for cause in item["causes"] if cause["muted_until_ms"] for line in ("", f"muted: {cause['title']}"))
     return "".join(neutral(line) + "\n" for line in lines) + ("\n" if item["causes"] and item["findings"] else "")
 
 
 def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
     """Return the verdict, a line for each of the first notes, and the warnings in full."""
-    causes = [cause for cause in item["causes"] if not cause["muted_until_ms"]]
+    causes = list(with_groups_merged(cause for cause in item["causes"] if not cause["muted_until_ms"]))
     notes = [cause["title"] for cause in causes if cause["severity"] == "info"]
     for check in dict.fromkeys(finding["check"] for finding in findings):
         first, *others = (finding for finding in findings if finding["check"] == check)

@@ -37,7 +37,7 @@ from logctl.local.node_faults import faults_of
 
 _PATIENCE_S: Final = 10.0
 _GROUPS: Final = "consumer groups"
-_LAG_REUSE: Final = 100
+_LAG_REUSE: Final = 25
 """The lag is reused for this multiple of the CPU time that it took to read."""
 
 

@@ -21,11 +21,13 @@ from support.fakes.cluster_views import (
 
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import EmergencyLimits, Evidence, RetentionRules
+from logctl.admin.causes.listing import HEALTH, health_item
 from logctl.admin.causes.services import ServiceCode
 from logctl.admin.groups.dead_letters import DeadLetterTopic
 from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
+from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.client.admin.group_kinds import NOWHERE, Group
 from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 
@@ -129,9 +131,25 @@ def test_a_group_that_gains_on_retention_loses_nothing():
     ]
 
 
-def test_many_groups_are_merged():
+def test_many_warnings_are_merged_only_in_the_text():
     groups = [backlog("stopped", name=f"g{number}", member=None) for number in range(1200)]
-    assert titles(backlogs=groups)[4:] == ["Group g4 has no members", "1,195 more groups have no members"]
+    item = health_item(HealthReport(SOUND, []), [], causes(backlogs=groups))
+    assert [cause["subject"] for cause in item["causes"]] == [f"group {group.group}" for group in groups]
+    shown = [line for line in HEALTH.nested.headline(item).splitlines() if line.startswith("warning")]
+    assert shown[4:] == ["warning: Group g4 has no members", "warning: 1,195 more groups have no members"]
+
+
+def test_many_notes_are_merged():
+    groups = [backlog("behind", name=f"g{number}") for number in range(12)]
+    assert titles(backlogs=groups)[4:] == ["Group g4 stays behind", "7 more groups fall behind"]
+
+
+@pytest.mark.parametrize("word", [None, "behind"])
+def test_records_that_keep_aging_may_be_lost_although_the_lag_is_level(word):
+    group = backlog(word, age_ms=23 * HOUR_MS, rates=(4.0, 4.0))
+    group = group._replace(partitions=[(entry, verdict._replace(aging=1.0)) for entry, verdict in group.partitions])
+    [cause] = causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)})
+    assert (cause["kind"], cause["severity"]) == ("group-losing-records", "warning")
 
 
 def shared(word, **options):
