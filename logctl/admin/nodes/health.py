@@ -119,7 +119,7 @@ class ClusterView(NamedTuple):
     storage_faults: StorageFaults = StorageFaults()
     fenced_addresses: Mapping[int, Address] = MappingProxyType({})
     is_between_waves: bool = False
-    """Nothing moves, but the throttles belong to a reassignment that is still running or has only just ended."""
+    """Nothing moves, but the throttles belong to a reassignment that is starting, running or has only just ended."""
     builds: Mapping[int, NodeBuild] = MappingProxyType({})
     controllers_without_build: tuple[int, ...] = ()
     """Separate controllers of which no build can be had, because they or the brokers lack the API."""
@@ -282,12 +282,13 @@ def _with_throttle_owner(
     cluster: Cluster, view: ClusterView, earlier: ClusterView | None, deadline: Deadline
 ) -> ClusterView:
     """Tell the throttles of a running reassignment from those that are left over. Only this machine's journal knows of
-    further waves; a reassignment from elsewhere has until the next look."""
+    further waves; a reassignment from elsewhere has until the next look to start, or to remove its throttles."""
     if view.moves or not any(view.throttles):
         return view
     from logctl.admin.moves.leftovers import is_throttling
 
-    if (earlier is not None and earlier.moves) or is_throttling(cluster):
+    is_new = earlier is not None and "throttles" not in earlier.unseen and not any(earlier.throttles)
+    if is_new or (earlier is not None and earlier.moves) or is_throttling(cluster):
         return view._replace(is_between_waves=True)
     if view.silent:
         return view

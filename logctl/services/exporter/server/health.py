@@ -78,7 +78,8 @@ class HealthReader:
         if last is None or not self._reuse.is_fresh(HEALTH, now_s):
             return None
         view = last.report.view
-        if view.moves or now_s - view.taken_s > _LONGEST_REUSE_S or any(map(unanswered, last.check_failures.values())):
+        is_moving = view.moves or view.is_between_waves
+        if is_moving or now_s - view.taken_s > _LONGEST_REUSE_S or any(map(unanswered, last.check_failures.values())):
             return None
         return last if view.brokers == brokers and view.topics == topics else None
 

@@ -9,7 +9,7 @@ from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
-from logctl.admin.nodes.health import _unchanged_moves
+from logctl.admin.nodes.health import _unchanged_moves, _with_throttle_owner
 from logctl.admin.nodes.health_monitor import HealthMonitor
 from logctl.client.routing import PartitionReassignment
 
@@ -118,3 +118,8 @@ def test_a_move_that_cannot_be_listed_is_kept_until_its_partition_changes():
     earlier = move(Random(0), 0)(0)
     assert _unchanged_moves(earlier, SOUND._replace(topics=earlier.topics)) == earlier.moves
     assert _unchanged_moves(earlier, SOUND._replace(topics=topic("orders", 2, (2,), (2,)))) == {}
+
+
+def test_a_new_throttle_may_belong_to_a_move_that_is_about_to_start():
+    throttled = SOUND._replace(throttles=move(Random(0), 0)(0).throttles)
+    assert _with_throttle_owner(None, throttled, SOUND, None).is_between_waves
