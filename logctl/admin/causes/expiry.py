@@ -38,7 +38,8 @@ def expiry_threats(
             continue
         is_known = verdict.word is not None
         if by_time := _by_time(entry, verdict, rules.retention_ms, now_ms):
-            threats.append(by_time._replace(is_confirmed=is_known or verdict.aging > 0))
+            reading_ms = 1000 * (entry.lag or 0) / verdict.commit_rate if verdict.aging and verdict.commit_rate else 0
+            threats.append(by_time._replace(is_confirmed=is_known or reading_ms > (by_time.left_ms or 0)))
         if by_size := _by_size(entry, verdict, rules.retention_bytes, sizes.get(entry[:2])):
             threats.append(by_size._replace(is_confirmed=is_known))
     return sorted(threats, key=lambda threat: (not threat.is_confirmed, threat.left_ms is None, threat.left_ms))

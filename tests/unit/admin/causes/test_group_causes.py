@@ -146,7 +146,7 @@ def test_many_notes_are_merged():
 
 @pytest.mark.parametrize("word", [None, "behind"])
 def test_records_that_keep_aging_may_be_lost_although_the_lag_is_level(word):
-    group = backlog(word, age_ms=23 * HOUR_MS, rates=(4.0, 4.0))
+    group = backlog(word, age_ms=23 * HOUR_MS, rates=(0.1, 0.1))
     group = group._replace(partitions=[(entry, verdict._replace(aging=1.0)) for entry, verdict in group.partitions])
     [cause] = causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)})
     assert (cause["kind"], cause["severity"]) == ("group-losing-records", "warning")
