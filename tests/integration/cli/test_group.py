@@ -220,7 +220,7 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
         "group": group, "topic": pair, "partition": "0", "committed": "1", "start": "0", "end": "3", "log_end": "3",
         "lag": "2", "reads": "", "writes": "", "catch_up": "", "verdict": "stopped", "client_id": "",
         "reason": "no member owns the partition, and 2 records are unread", "member": "", "host": "",
-        "leader_epoch": "",
+        "leader_epoch": "", "progress": "",
         "type": "classic", "state": "Empty", "total_lag": "2", "members": "0", "uncommitted_lag": "2", "waits_for": "",
         "waiting": "", "in_flight": "", "redelivered": "", "window": "", "front": "", "available_again": "",
         "window_limit": "", "shared_by": "", "front_state": "", "front_member": "", "front_until": "", "given_up": "",
