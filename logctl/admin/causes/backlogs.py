@@ -79,7 +79,7 @@ def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
     return (
         bool(entry.lag)
         or verdict.progress in ("overdue", "rebalancing")
-        or verdict.word in ("stalled", "stopped", "redelivering", "blocked")
+        or verdict.word in ("stalled", "stopped", "redelivering", "blocked", "expired")
     )
 
 

@@ -345,6 +345,8 @@ def _lost(backlog: Backlog) -> Cause | None:
     remedies = [_reset("move the consumer group to the earliest offset", backlog, topics, to_earliest=True)]
     if behind[0][0].is_shared:
         hint, remedies = "extend the retention; the share group resumes at the first offset by itself", []
+    elif all(entry.skipped for entry, _ in behind):
+        hint, remedies = "the consumers have resumed by auto.offset.reset; extend the retention, or add consumers", []
     return cause(
         "group-losing-records",
         "critical" if backlog.members else "warning",

@@ -10,6 +10,7 @@ from logctl.admin.causes.incidents import Incident, MeasuredRecovery
 from logctl.admin.causes.services import is_service_silent
 from logctl.admin.listings.units import rate_text
 from logctl.admin.wording import counted
+from logctl.common.errors import AccessDenied
 
 _CALM_MS: Final = 15_000
 """A cause must stay away for this long: a restarted task, for example, may fail again."""
@@ -32,7 +33,8 @@ def measure_recovery(evidence: Evidence, incident: Incident) -> MeasuredRecovery
     if kind == "disk-filling":
         return _of_disk(evidence, incident, int(name), gone_for_ms)
     if kind.startswith("group-"):
-        return _of_group(evidence, name, gone_for_ms) if evidence.has_groups else None
+        has_gaps = any(not isinstance(error, AccessDenied) for error in evidence.unread.values())
+        return _of_group(evidence, name, gone_for_ms) if evidence.has_groups and not has_gaps else None
     if any(finding.serious and finding.obstacle is not None for finding in evidence.findings):
         return None
     if is_service_silent(evidence.findings, kind):

@@ -31,6 +31,7 @@ CRASH_LOOP_OWNERS: Final = 3
 _DOWNTIME_S: Final = 25.0
 """A consumer that starts after this time without members gets the whole patience."""
 _REWIND_SHOWN_S: Final = 120.0
+_LOSS_SHOWN_S: Final = 300.0
 _AGING_S: Final = 20.0
 _SHORT_GAP_S: Final = 50.0
 """Up to this time between two samples, a failed read is likelier a slow answer than an outage."""
@@ -103,6 +104,7 @@ class GroupHistory:
         self.is_interrupted = False
         """The group could not be read since the latest sample."""
         self._step_s = 0.0
+        self._losses: dict[TopicPartition, tuple[int, float]] = {}
         self._places: list[TopicPartition] = []
         self._waits_s: deque[float] = deque(maxlen=_WAITS_KEPT)
 
@@ -173,6 +175,7 @@ class GroupHistory:
         self._add_sample(at_s)
         if not is_first:
             self._follow_moves(at_s, earlier)
+            self._add_losses(at_s)
         last = self.samples[-1]
         is_held = bool(self.standstills) and self.samples[-2:][0].committed == last.committed
         self.rebalances.add(self._step_s, last.is_rebalancing, is_held)
@@ -190,7 +193,7 @@ class GroupHistory:
     def _with_abandoned(self, at_s: float, lag: GroupLag) -> GroupLag:
         """Keep the partitions without a commit while members restart, when the coordinator does not list them."""
         is_settled = lag.group.members and not lag.group.is_rebalancing
-        if not self.first_ends or is_settled or at_s - self.members_seen_s > HISTORY_S / 2:
+        if not self.first_ends or is_settled or at_s - self.members_seen_s > HISTORY_S:
             return lag
         absent = self.first_ends.keys() - {entry[:2] for entry in lag.partitions}
         kept = [entry._replace(member=None) for entry in self.lag.partitions if entry[:2] in absent]
@@ -249,6 +252,7 @@ class GroupHistory:
                 and bool(earlier.group.members) == bool(entry.member)
             ):
                 waits_s.append(standstill.still_s)
+            self._note_jump(index, old or entry, entry)
             self._add_record_time(at_s, entry)
             age_s = self.age_s(index, self.first_ends.get(place, entry.start or 0) if offset is None else offset)
             age_s = math.inf if offset is None and entry.committed <= self.first_ends.get(place, -1) else age_s
@@ -265,6 +269,28 @@ class GroupHistory:
                 standstill.owner_count = min(1, standstill.owner_count)
             elif consumer in oldest_s and (standstill.is_from_start or oldest_s[consumer] < standstill.still_s):
                 standstill.overtaken += 1
+
+    def _note_jump(self, index: int, old: PartitionLag, entry: PartitionLag) -> None:
+        """Note the deleted records that a member has jumped over by `auto.offset.reset`. Records that the member had
+        the time to read do not count, nor do those that Kafka Streams deletes after reading them."""
+        deleted = (entry.start or 0) - (old.committed or 0)
+        if deleted <= 0 or old.committed is None or entry.lost or entry.topic.endswith("-repartition"):
+            return
+        if not (old.lost or entry[:2] in self.slow) or not entry.member or consumer_of(old) != consumer_of(entry):
+            return
+        first = next(sample for sample in self.samples if sample.committed[index] != UNKNOWN)
+        span_s = max(self.allowance_s, self.samples[-1].at_s - first.at_s)
+        if deleted > (old.committed - first.committed[index]) / span_s * 2 * self.allowance_s:
+            self._losses[entry[:2]] = deleted, self.samples[-1].at_s
+
+    def _add_losses(self, at_s: float) -> None:
+        """Add the recent jumps to the latest sample, whose offsets no longer show the loss."""
+        self._losses = {place: loss for place, loss in self._losses.items() if at_s - loss[1] < _LOSS_SHOWN_S}
+        if losses := self._losses:
+            rows = (
+                row._replace(skipped=losses[row[:2]][0]) if row[:2] in losses else row for row in self.lag.partitions
+            )
+            self.lag = self.lag._replace(partitions=tuple(rows))
 
     def _add_record_time(self, at_s: float, entry: PartitionLag) -> None:
         times = self.record_times.get(entry[:2], [])

@@ -81,6 +81,8 @@ class PartitionLag(NamedTuple):
     given_up: GivenUp | None = None
     record_bytes: int = 0
     """The mean size of a record in the oldest unread batch; 0 if unknown."""
+    skipped: int = 0
+    """The deleted records that the member has lately jumped over; only the model of groups sets this."""
 
     @property
     def aged_offset(self) -> int:
@@ -128,7 +130,7 @@ class PartitionLag(NamedTuple):
         deleted = self.start - self.committed
         if self.reported is not None and self.log_end is not None:
             deleted = min(deleted, self.reported - (self.log_end - self.start))
-        return max(0, deleted)
+        return max(self.skipped, deleted)
 
     @property
     def held_back(self) -> int:

@@ -2,7 +2,7 @@
 
     (none)          the end is unknown, or nothing was committed and no record is known to be unread
     unsubscribed    records are unread, and the members subscribe to other topics only
-    expired         the position lies before the partition's start
+    expired         the position lies before the partition's start, or has lately jumped from there
     out-of-range    the position lies behind the partition's end
     ok              nothing is unread
     stopped         no member owns the partition, and nothing commits
@@ -154,7 +154,10 @@ class GroupRules:
         """Return whether a member owns the partition, or is about to."""
         if self._group.members:
             return entry.member is not None or entry.topic in self._topics_being_assigned
-        return standstill.owner_count >= CRASH_LOOP_OWNERS and self._at_s - self._history.members_seen_s <= _RESTART_S
+        absent_s = self._at_s - self._history.members_seen_s
+        if entry.committed is None and standstill.still_s - absent_s >= self._patience_s:
+            return True  # a hanging member has left after max.poll.interval.ms, and no offset shows the fault
+        return standstill.owner_count >= CRASH_LOOP_OWNERS and absent_s <= _RESTART_S
 
     @cached_property
     def _topics_being_assigned(self) -> set[str]:
@@ -403,7 +406,7 @@ class GroupRules:
 
 def _outside_log(entry: PartitionLag) -> LagVerdict | None:
     if lost := entry.lost:
-        records = f"{counted(lost, 'record')} from offset {entry.committed} on"
+        records = counted(lost, "record") + ("" if entry.skipped else f" from offset {entry.committed} on")
         return LagVerdict("expired", f"{records} {'was' if lost == 1 else 'were'} deleted before being read")
     if entry.log_end is not None and (entry.committed or 0) > entry.log_end:
         reason = f"the committed offset {entry.committed} is beyond the end offset {entry.log_end}: records were lost"

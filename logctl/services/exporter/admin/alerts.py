@@ -40,10 +40,9 @@ _VOLUME: Final = "The volume of {{ or $labels.log_dir $labels.path }} on node " 
 _MISSING_BROKERS: Final = 'logctl_health_findings{@exporter, check="missing-brokers", severity="warning"}'
 _CERTIFICATE_DAYS: Final = "(logctl_listener_certificate_expiry_timestamp_seconds{@node} - time()) / 86400"
 _CERTIFICATE: Final = "The TLS certificate of listener {{ $labels.listener }} on node " + _NODE
-_WITH_OWN_ALERT: Final = (
-    "missing-brokers|under-replicated|at-min-isr|full-log-dirs|lagging-quorum|quorum-voters|unread-records"
-)
+_WITH_OWN_ALERT: Final = "missing-brokers|under-replicated|at-min-isr|full-log-dirs|lagging-quorum|quorum-voters"
 """The health checks whose warnings another rule reports."""
+_UNLESS_GROUP_OK: Final = 'unless on (cluster, consumergroup) logctl_consumergroup_verdict{@exporter, verdict="ok"}'
 _UNLESS_NODE_DOWN: Final = "unless on (cluster) up{@node} == 0"
 
 
@@ -71,11 +70,11 @@ def _failing(api: str) -> AlertRule:
     )  # fmt: skip
 
 
-def _of_verdict(name: str, word: str, summary: str, waits: int = LONG) -> AlertRule:
+def _of_verdict(name: str, word: str, summary: str) -> AlertRule:
     """Any verdict counts in the measure, so that a healthy group has a series."""
     verdicts = "max by (@cluster, consumergroup, verdict) (logctl_consumergroup_verdict{@exporter})"
     condition = f'and on (cluster, consumergroup, verdict) logctl_consumergroup_verdict{{@exporter, verdict="{word}"}}'
-    return AlertRule(name, "warning", waits, verdicts, condition, summary, _GROUP_LAG)
+    return AlertRule(name, "warning", LONG, verdicts, condition, summary, _GROUP_LAG)
 
 
 _GROUP_LAG: Final = "logctl group lag CLUSTER -- <consumergroup>"
@@ -145,11 +144,23 @@ _ALERTS: Final = (
         "max by (@cluster, consumergroup) (logctl_consumergroup_lag_seconds{@exporter})",
         "> 300 and on (cluster, consumergroup) "
         "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0) "
-        'unless on (cluster, consumergroup) logctl_consumergroup_verdict{@exporter, verdict="ok"}',
+        f"{_UNLESS_GROUP_OK}",
         "Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind",
         _GROUP_LAG,
     ),
-    _of_verdict("ConsumerGroupStalled", "stalled", f"Consumer group {_GROUP} is stalled", SHORT),
+    # A verdict is absent while it is unknown, which must not resolve the alert at once.
+    AlertRule(
+        "ConsumerGroupStalled", "warning", SHORT,
+        "max by (@cluster, consumergroup) "
+        '(max_over_time(logctl_consumergroup_verdict{@exporter, verdict="stalled"}[@window]))',
+        f"> 0 {_UNLESS_GROUP_OK}", f"Consumer group {_GROUP} is stalled", _GROUP_LAG,
+    ),
+    AlertRule(
+        "ConsumerGroupStopped", "warning", MEDIUM,
+        'max by (@cluster, consumergroup) (logctl_consumergroup_verdict{@exporter, verdict="stopped"})',
+        '> 0 and on (cluster, consumergroup) logctl_consumergroup_progress{@exporter, progress="lag-growing"}',
+        f"Consumer group {_GROUP} has no consumers, and its topics are written", _GROUP_LAG,
+    ),
     AlertRule(
         "UnreadRecordsExpiring", "warning", SHORT,
         "min by (@cluster, consumergroup, topic) (logctl_consumergroup_expiry_seconds{@exporter})", ">= 0",

@@ -122,6 +122,7 @@ def flushes(seconds):
 DEAD_LETTERS = 'e1,e2 logctl_sharegroup_dead_letter_topic_usable consumergroup="jobs", topic="dlq.jobs"'
 EXPIRING = 'e1,e2 logctl_consumergroup_expiry_seconds consumergroup="old", topic="t"'
 LOST = 'e1,e2 logctl_consumergroup_lost_records consumergroup="old", topic="t"'
+GROWING = 'e1,e2 logctl_consumergroup_progress consumergroup="jobs", progress="lag-growing"'
 FAULTS = [
     ("NodeDown", {"n2 up": "0"} | READ_ERRORS),
     ("NodeDown", {"n2 up": "0"} | BROKER_MISSING),
@@ -153,7 +154,9 @@ FAULTS = [
     ("ConsumerLag", {'e1,e2 kafka_consumergroup_lag_sum consumergroup="old", topic="t"': "40+1"}),
     ("ConsumerLag", lagging("jobs", "301") | verdict("falling-behind")),
     ("ConsumerGroupStalled", verdict("stalled")),
-    ("UnreadRecordsExpiring", {EXPIRING: "0"} | warning("unread-records")),
+    ("ConsumerGroupStalled", dict.fromkeys(verdict("stalled"), "1x27 stale")),
+    ("ConsumerGroupStopped", verdict("stopped") | {GROWING: "1"}),
+    ("UnreadRecordsExpiring", {EXPIRING: "0"}),
     ("UnreadRecordsLost", {LOST: "5"}),
     ("UnreadRecordsLost", {LOST: "_x25 5 stale"}),
     ("ConnectorFailed", {'s kafka_connect_connector_status connector="c", status="failed"': "1"}),
@@ -180,6 +183,7 @@ FAULTS = [
 HARMLESS = [
     {},
     WITHOUT_NODES,
+    verdict("stopped"),
     verdict("ok") | {DEAD_LETTERS: "1"} | lagging("jobs", "9000"),
     APACHE_CONTROLLER | WITHOUT_EXPORTERS,
     NO_CONTROLLER,  # the scraped nodes are cut off, and the exporter reaches an Apache controller

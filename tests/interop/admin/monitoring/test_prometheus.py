@@ -23,7 +23,13 @@ INTERVAL_S = 2
 PATIENCE_S = 120
 EMPTY_WHILE_HEALTHY = {"Firing alerts", "Health findings"}
 NEED_TLS = {"CertificateExpiring", "CertificateAboutToExpire"}
-NEED_A_FAULT = {"UnreadRecordsExpiring", "UnreadRecordsLost", "ConnectorFailed"}
+NEED_A_FAULT = {
+    "ConsumerGroupStalled",
+    "ConsumerGroupStopped",
+    "UnreadRecordsExpiring",
+    "UnreadRecordsLost",
+    "ConnectorFailed",
+}
 GAUGES_WITH_RESERVED_SUFFIX = {  # Strimzi's and kafka_exporter's names, to which promtool objects
     "node": ["kafka_server_socket_server_metrics_connection_count"],
     "exporter": ["kafka_consumergroup_current_offset_sum", "kafka_consumergroup_lag_sum"],
@@ -83,10 +89,10 @@ def check_queries_have_data(prometheus):
 
         def without_data():
             worker.beat(), beat()
-            return alerts_without_data(prometheus), panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY
+            return alerts_without_data(prometheus) - NEED_A_FAULT, panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY
 
         worker.fetch()
-        settles(without_data, (NEED_TLS | NEED_A_FAULT, {"Connector tasks"}), PATIENCE_S)
+        settles(without_data, (NEED_TLS, {"Connector tasks"}), PATIENCE_S)
     assert panels_without_data(prometheus, only_exporter=True, topic="orders", group="billing") <= EMPTY_WHILE_HEALTHY
     assert {"Topic size", "Members per group"} <= panels_without_data(prometheus, topic="other", group="other")
     logctl("group delete jobs app -y -C three")

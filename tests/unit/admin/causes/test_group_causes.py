@@ -124,6 +124,13 @@ def test_the_remedy_for_a_group_leaves_no_short_retention_in_place():
     assert commands(cause) == commands(note) == restoring
 
 
+@pytest.mark.parametrize(("age_h", "severity"), [(23, "warning"), (720, "info")], ids=["aged", "loaded old"])
+def test_a_single_sample_warns_of_records_at_the_retention_limit(age_h, severity):
+    group = backlog(None, age_ms=age_h * HOUR_MS, rates=(None, None))
+    [cause] = causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)})
+    assert (cause["kind"], cause["severity"]) == ("group-losing-records", severity)
+
+
 def test_a_group_that_gains_on_retention_loses_nothing():
     group = backlog("behind", age_ms=22 * HOUR_MS, rates=(5.0, 4.0))
     assert titles(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}) == [

@@ -26,6 +26,7 @@ from logctl.admin.nodes.health import ClusterView
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker
+from logctl.common.errors import Unreachable
 
 QUOTA = change_remedy("slow down", "quota set", limits={"producer_byte_rate": "1MiB"}, client_defaults=True)
 LIMIT = change_remedy("limit", "config set", topic=["clicks"], settings={"retention.bytes": "9MiB"})
@@ -160,4 +161,6 @@ def test_a_group_that_cannot_be_read_is_not_resolved():
     assert [row["state"] for now_s in (5, 900) for row in log.add(evidence(now_s, has_groups=False), [])] == [
         ACTIVE
     ] * 2
+    partly_read = evidence(902)._replace(unread={"consumer groups": Unreachable("broker 2 does not answer")})
+    assert [row["state"] for row in log.add(partly_read, [])] == [ACTIVE]
     assert [row["state"] for now_s in (905, 925) for row in log.add(evidence(now_s), [])] == ["recovering", RESOLVED]

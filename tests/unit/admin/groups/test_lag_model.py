@@ -251,3 +251,23 @@ def test_records_that_are_purged_after_their_commit_are_not_lost(monkeypatch, la
     monkeypatch.setattr(measure, "positions_of", lambda *_: fetched)
     [lag] = measure.with_losses_checked(None, [look(row(0, 5, 9)._replace(start=8))], None)
     assert lag.partitions[0].lost == lost
+
+
+@pytest.mark.parametrize(("start", "lost"), [(700, 500), (205, 0)], ids=["jumped", "read in time"])
+def test_a_loss_stays_visible_after_a_slow_consumer_has_reset_its_offset(start, lost) -> None:
+    model, losses = LagModel(), {}
+    for at_s in range(0, 600, 10):
+        entry = row(0, at_s, 4 * at_s) if at_s <= 200 else row(0, start + at_s - 205, 4 * at_s)._replace(start=start)
+        model.add(at_s, [look(entry)])
+        judged = model.judge(look(entry))
+        losses[at_s] = judged.found.partitions[0].lost if judged.verdict.word == "expired" else 0
+    assert [losses[at_s] for at_s in (200, 210, 400, 590)] == [0, lost, lost, 0]
+
+
+@pytest.mark.parametrize(("leaves_s", "word"), [(300, "stalled"), (40, None)], ids=["hangs", "short visit"])
+def test_a_stall_before_the_first_commit_outlasts_the_membership(leaves_s, word) -> None:
+    model = LagModel()
+    for at_s in range(0, 500, 10):
+        sample = look(row(0, None, at_s)) if at_s < leaves_s else look(members=())
+        model.add(at_s, [sample])
+    assert model.judge(sample).verdict.word == word
