@@ -14,11 +14,13 @@ from logctl.admin.remote.survey import MachineSurvey
 
 class ExecutableChoice(NamedTuple):
     """`copied`: by the name of each machine that gets an executable with its installation. `upgraded`: the machines
-    whose node gets the given executable by a rolling upgrade."""
+    whose node gets the given executable by a rolling upgrade. `histories`: the new build history of each machine
+    whose executable is replaced while its node is stopped."""
 
     copied: Mapping[str, LogctlExecutable]
     upgraded: tuple[str, ...]
     warnings: tuple[str, ...]
+    histories: Mapping[str, tuple[str, ...]]
 
 
 def choose_executable(
@@ -40,8 +42,8 @@ def choose_executable(
     new = [host.name for host in chosen if host.name not in site.machines]
     executable = given or (executable_at(None) if new else None)
     if executable is None:
-        return ExecutableChoice({}, (), ())
-    upgraded, warnings = [], []
+        return ExecutableChoice({}, (), (), {})
+    upgraded, warnings, histories = [], [], {}
     for name in [host.name for host in chosen if given and host.name in site.machines]:
         builds = site.machines[name]
         if builds.installed.digest == executable.digest:
@@ -51,13 +53,14 @@ def choose_executable(
                 f"{executable.path} ({executable.build}) is not copied to {name}, because {reason}: the node keeps "
                 f"{builds.installed}; change it with `logctl node upgrade`"
             )
-        elif machines[name].is_new and builds.words is None:  # there is no node to restart
+        elif builds.words is None:  # there is no process to restart, and the cluster may be down
+            histories[name] = builds.history.changed_to(executable.digest).digests
             new.append(name)
         else:
             upgraded.append(name)
     if new:
         warnings += _mixed_builds(site, executable, new, upgraded)
-    return ExecutableChoice(dict.fromkeys(new, executable), tuple(upgraded), tuple(warnings))
+    return ExecutableChoice(dict.fromkeys(new, executable), tuple(upgraded), tuple(warnings), histories)
 
 
 def reason_to_keep(machine: MachineBuilds, build: ExecutableBuild) -> str | None:

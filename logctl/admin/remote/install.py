@@ -11,13 +11,13 @@ leaves alone what is done. It ends when the new process listens (`first_start.py
 here: it uses the new files from its next start on.
 
 Settings and unit are generated only where the machine has none. Existing files are edited, and the plan holds only the
-edits, because an operator may have written passwords into the files. The executable of an installed node is no part
+edits, because an operator may have written passwords into the files. The executable of a running node is no part
 of the change, so that neither the step nor its undo replaces it. Replaced files stay on the machine for `audit
 undo`. Undoing a first installation stops the service and removes the files (`removal.py` has the checks); data is
 never removed.
 
 `install_request.py` reads the machines and the quorum, and decides the settings; this module makes the plan of them.
-`install_upgrade.py` appends the steps that give installed nodes a new executable.
+`install_upgrade.py` appends the steps that give running nodes a new executable.
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ class _PlannedFile(NamedTuple):
 
 class InstallNodes(NamedTuple):
     """A resolved request. `executables`: for the machines that need one, by name. `summary` and `warnings` are about
-    the cluster as a whole."""
+    the cluster as a whole. `histories`: the new build history of each machine whose executable is replaced."""
 
     nodes: tuple[PlannedNode, ...]
     executables: Mapping[str, LogctlExecutable]
@@ -110,6 +110,7 @@ class InstallNodes(NamedTuple):
     kafka_home: str | None
     summary: tuple[str, ...]
     warnings: tuple[str, ...]
+    histories: Mapping[str, tuple[str, ...]] = {}
 
     def check(self) -> None:
         """All was checked when the request was resolved."""
@@ -216,6 +217,8 @@ class InstallNodes(NamedTuple):
             arguments["source"], arguments["digest"] = executable.path, executable.digest
             copied = f"{places_of(host).executable} ({executable.build}, {size_text(executable.size)})"
             sentence = f"install {copied} and {host.service} on {host.name}"
+        if history := self.histories.get(host.name):
+            arguments["build_history"] = list(history)
         if node.needs_certificate:
             hosts = host_names(host, node.settings)
             arguments["certificate"] = {"hosts": hosts, "ca": self.security.own_ca}

@@ -91,7 +91,7 @@ class InstallRequest(NamedTuple):
         session.deadline.renew()
         summary, warnings = tuple(site.summary()), (*choice.warnings, *site.warnings(nodes))
         operation: Operation = InstallNodes(
-            nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings
+            nodes, choice.copied, site.security, self.run_as, self.kafka_home, summary, warnings, choice.histories
         )
         if any(node.vote_listener for node in nodes):
             operation = SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))

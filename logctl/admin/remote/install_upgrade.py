@@ -1,4 +1,4 @@
-"""`node install --executable NEW` for installed nodes: the installation's steps, then those of `node upgrade`."""
+"""`node install --executable NEW` for running nodes: the installation's steps, then those of `node upgrade`."""
 
 from __future__ import annotations
 
@@ -59,6 +59,6 @@ def _upgrade_hint() -> Iterator[None]:
     try:
         yield
     except (Declined, Unreachable) as error:
-        hint = "--executable would upgrade installed nodes: install without it, and then use `logctl node upgrade`"
-        error.hint = f"{hint}; {error.hint}" if error.hint else hint
+        hint = "--executable would restart running nodes: install without it, and then use `logctl node upgrade`"
+        error.hint = f"{hint}; for that command, {error.hint}" if error.hint else hint
         raise

@@ -24,14 +24,6 @@ from logctl.common.files.sizes import ARTIFACT_MAX_BYTES
 _COPY_S: Final = 300.0
 
 
-_WRITE_HISTORY: Final = """
-set -e
-history=$1; shift
-umask 077
-printf '%s\\n' "$@" >"$history.new"; mv -f "$history.new" "$history"
-"""
-
-
 class MachineBuilds(NamedTuple):
     """`builds`: the installed and the replaced executables, by digest. `running`: None without a process, and for a
     process whose file is unknown. `words`: the command of the process. `suffix`: of the machine's Python modules."""
@@ -104,11 +96,6 @@ def builds_of(nodes: RemoteNodes, host: RemoteHost) -> MachineBuilds:
         message = f"{host.name} has no executable {places_of(host).executable}"
         raise OperationFailed(message, f"run `logctl node install {host.name} --executable FILE`")
     return site.machines[host.name]
-
-
-def write_history(nodes: RemoteNodes, host: RemoteHost, history: BuildHistory) -> None:
-    words = [places_of(host).build_history, *history.digests]
-    run_script(nodes, host, _WRITE_HISTORY, words, "cannot record the upgrade on the machine")
 
 
 def remove_unpacked(nodes: RemoteNodes, host: RemoteHost) -> None:

@@ -59,6 +59,13 @@ done
 systemctl daemon-reload
 """
 
+_WRITE_HISTORY: Final = """
+set -e
+history=$1; shift
+umask 077
+printf '%s\\n' "$@" >"$history.new"; mv -f "$history.new" "$history"
+"""
+
 _ADD_USER: Final = """
 set -e
 user=$1 home=$2 keystore=$3
@@ -162,6 +169,7 @@ class InstallArguments(RestoreArguments):
 
     source: NotRequired[str]  # with `digest`: only for a machine that needs an executable
     digest: NotRequired[str]
+    build_history: NotRequired[list[str]]  # only if the executable replaces another build
     files: dict[str, str]
     python: str
     run_as: str
@@ -244,6 +252,12 @@ def run_script(nodes: RemoteNodes, host: RemoteHost, script: str, words: Sequenc
     refuse_failure(last_event(nodes.run([host.name], command, sudo=host.sudo, timeout_s=_SETUP_TIMEOUT_S)), failure)
 
 
+def write_history(nodes: RemoteNodes, host: RemoteHost, digests: Sequence[str]) -> None:
+    """Record the builds that the machine has had, the oldest first."""
+    words = [places_of(host).build_history, *digests]
+    run_script(nodes, host, _WRITE_HISTORY, words, "cannot record the upgrade on the machine")
+
+
 def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | RunningAction:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
     name = str(arguments["node"])
@@ -279,7 +293,10 @@ def _install(session: Session, name: str, data: bytes | None, arguments: Install
         session.deadline.renew()
         if previous and previous["service"] == "active" and not arguments.get("awaited"):
             return _outcome(name, f"updated the files of node {host.node_id} on {name}; the node was not restarted")
-        return _started(session, nodes, host, arguments)
+        outcomes = _started(session, nodes, host, arguments)
+        if history := arguments.get("build_history"):  # only now, so that a build can be given again after a failure
+            write_history(nodes, host, history)
+        return outcomes
 
 
 def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> None:

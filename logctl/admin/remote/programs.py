@@ -5,7 +5,7 @@ Theory of operation
 A node's program is the digest of its executable and the engine flags of its unit's ExecStart; the settings file stays.
 A step writes these after the cluster was checked, restarts the service, and verifies that the new process has the
 flags and the executable. Replaced executables stay on the machine, so a rollback is the same step with the previous
-program. It is taken at once for a node whose new process fails. No other step changes the executable of an installed
+program. It is taken at once for a node whose new process fails. No other step changes the executable of a running
 node. `build_history.py` finds the build for a rollback of all nodes.
 """
 
@@ -31,7 +31,6 @@ from logctl.admin.remote.machine_builds import (
     builds_of,
     fetch_executable,
     remove_unpacked,
-    write_history,
 )
 from logctl.admin.remote.machines import (
     KEEP_FILES,
@@ -41,6 +40,7 @@ from logctl.admin.remote.machines import (
     observe_each,
     query_machine,
     run_script,
+    write_history,
 )
 from logctl.admin.remote.node_checks import lost_and_found
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
@@ -364,7 +364,7 @@ class _ReplacedService(RemoteService):
             kept = [places.previous, places.executable, installed.executable]
             run_script(nodes, host, KEEP_FILES, kept, "cannot back up the logctl executable")
             is_rollback = self._is_rollback and program == self._wanted
-            write_history(nodes, host, machine.history.changed_to(program.executable, is_rollback=is_rollback))
+            write_history(nodes, host, machine.history.changed_to(program.executable, is_rollback=is_rollback).digests)
             if data is None:
                 words = [places.previous, program.executable, places.executable]
                 run_script(nodes, host, _TAKE_KEPT, words, "cannot restore the previous logctl executable")

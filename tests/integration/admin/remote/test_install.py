@@ -183,6 +183,20 @@ def test_an_installed_node_keeps_its_settings_and_takes_only_a_new_build(
     assert files_of(machine) == before
 
 
+def test_a_stopped_cluster_is_started_with_a_new_build(machine: Machine, tmp_path: Path) -> None:
+    install = "node", "install", "kafka-1", *machine.flags, "--timeout", "60"
+    assert run_command(*install).code == 0
+    assert run_command("node", "exec", "kafka-1", "-y", "--", "systemctl", "stop", "logctl.service").code == 0
+    before, newer = files_of(machine), executable(tmp_path / "newer", "new.py")
+
+    done = run_command(*install, "--executable", str(newer))
+    assert (done.code, files_of(machine)) == (0, {**before, "logctl": newer.read_bytes()}), done.err
+    undone = run_command("audit", "undo", "last", "-y", "--timeout", "60")
+    assert (undone.code, files_of(machine)) == (0, before), undone.err
+    preview = run_command(*install, "--executable", str(newer), "--dry-run")
+    assert "the node has left that build" in preview.out + preview.err
+
+
 def test_an_upgrade_restarts_the_node_and_can_be_undone(machine: Machine, tmp_path: Path) -> None:
     assert run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60").code == 0
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
