@@ -261,9 +261,16 @@ class GroupHistory:
             self._waits_s.append(min(waits_s))
         if None in oldest_s and not self.lag.group.is_rebalancing:
             self.memberless_moves += 1
+        self._extend(standing, oldest_s)
+
+    def _extend(self, standing: list[tuple[str | None, Standstill]], oldest_s: Mapping[str | None, float]) -> None:
+        """Add the time since the last sample to these standstills, unless their consumer works off another backlog."""
         allowance_s = self.allowance_s
+        follows_gap = self.gap_s >= self.samples[-2:][0].at_s
         for consumer, standstill in standing:
             standstill.still_s += self._step_s
+            if follows_gap and standstill.overtaken > 1:
+                continue  # the records of a gap have no known age, and would look like another backlog
             if oldest_s.get(consumer, 0.0) > max(allowance_s, standstill.still_s + SLACK_S):
                 standstill.still_s, standstill.overtaken, standstill.is_from_start = 0.0, 0, False
                 standstill.owner_count = min(1, standstill.owner_count)

@@ -271,3 +271,11 @@ def test_a_stall_before_the_first_commit_outlasts_the_membership(leaves_s, word)
         sample = look(row(0, None, at_s)) if at_s < leaves_s else look(members=())
         model.add(at_s, [sample])
     assert model.judge(sample).verdict.word == word
+
+
+def test_a_stuck_partition_is_still_stalled_after_an_outage():
+    model = LagModel()
+    for at_s in range(0, 300, 10):
+        lag = look(row(0, 0, at_s + 5), row(1, at_s, at_s + 5))
+        model.add(at_s, [] if 150 < at_s < 250 else [lag])
+        assert at_s < 250 or model.judge(lag).verdict.word == "stalled"
