@@ -117,6 +117,8 @@ class Evidence(NamedTuple):
     all_read_ms: int | None = None
     """The time of the last round in which nothing was unread."""
     has_groups: bool = True
+    is_single_run: bool = False
+    """No watcher will take a further sample."""
     emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})

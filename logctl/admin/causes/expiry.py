@@ -17,7 +17,7 @@ _HOUR_MS: Final = 3_600_000
 
 class ExpiryThreat(NamedTuple):
     """`left_ms`: the time until retention may delete the oldest unread record; None without a rate. `longer`: the
-    setting with a value that gains time. `is_confirmed`: the group is known not to keep up, or has no rates."""
+    setting with a value that gains time. `is_confirmed`: the group is known not to keep up."""
 
     topic: str
     left_ms: float | None
@@ -27,23 +27,27 @@ class ExpiryThreat(NamedTuple):
 
 
 def expiry_threats(
-    backlog: Backlog, retention: Mapping[str, RetentionRules], sizes: Mapping[TopicPartition, int], now_ms: int
+    backlog: Backlog,
+    retention: Mapping[str, RetentionRules],
+    sizes: Mapping[TopicPartition, int],
+    now_ms: int,
+    is_single_run: bool = False,
 ) -> list[ExpiryThreat]:
     """Return the limits that the group's unread records are close to, the most urgent first. Without a partition's
-    size, its records are taken to be as large as the oldest unread records."""
+    size, its records are taken to be as large as the oldest unread records. A single run has no later sample to wait
+    for, so its threats count as confirmed, unless the records were probably written with old timestamps."""
     threats = []
     for entry, verdict in backlog.partitions:
         rules = retention.get(entry.topic)
         if rules is None or not rules.deletes or verdict.word == "unsubscribed":
             continue
         is_known = verdict.word is not None
-        is_single = verdict.commit_rate is None  # a timer's single sample is the only chance to warn
         if by_time := _by_time(entry, verdict, rules.retention_ms, now_ms):
             reading_ms = 1000 * (entry.lag or 0) / verdict.commit_rate if verdict.aging and verdict.commit_rate else 0
-            has_aged = is_single and now_ms - (entry.oldest_ms or 0) <= 2 * rules.retention_ms  # not loaded that old
+            has_aged = is_single_run and now_ms - (entry.oldest_ms or 0) <= 2 * rules.retention_ms
             threats.append(by_time._replace(is_confirmed=is_known or has_aged or reading_ms > (by_time.left_ms or 0)))
         if by_size := _by_size(entry, verdict, rules.retention_bytes, sizes.get(entry[:2])):
-            threats.append(by_size._replace(is_confirmed=is_known or is_single))
+            threats.append(by_size._replace(is_confirmed=is_known or is_single_run))
     return sorted(threats, key=lambda threat: (not threat.is_confirmed, threat.left_ms is None, threat.left_ms))
 
 

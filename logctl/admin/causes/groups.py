@@ -362,7 +362,9 @@ def _lost(backlog: Backlog) -> Cause | None:
 
 
 def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
-    threats = expiry_threats(backlog, evidence.retention, evidence.partition_bytes, evidence.now_ms)
+    threats = expiry_threats(
+        backlog, evidence.retention, evidence.partition_bytes, evidence.now_ms, evidence.is_single_run
+    )
     if not threats:
         return None
     topic, left_ms, limit, longer, is_confirmed = threats[0]

@@ -83,6 +83,7 @@ class CauseMonitor:
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
+        evidence = evidence._replace(is_single_run=not session.watched)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
         if self._complete and not down_brokers(view) & view.brokers.keys():

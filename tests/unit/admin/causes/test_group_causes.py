@@ -127,7 +127,9 @@ def test_the_remedy_for_a_group_leaves_no_short_retention_in_place():
 @pytest.mark.parametrize(("age_h", "severity"), [(23, "warning"), (720, "info")], ids=["aged", "loaded old"])
 def test_a_single_sample_warns_of_records_at_the_retention_limit(age_h, severity):
     group = backlog(None, age_ms=age_h * HOUR_MS, rates=(None, None))
-    [cause] = causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)})
+    [cause] = causes(
+        backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}, is_single_run=True
+    )
     assert (cause["kind"], cause["severity"]) == ("group-losing-records", severity)
 
 
