@@ -245,7 +245,8 @@ def _unknown_sums(lags: list[GroupLagFacts]) -> str:
         return ""
     return (
         f"in `lags`, `records` is null for groups that have partitions without a committed offset: {listed(groups)}; "
-        "`logctl group lag` shows these partitions, and `records_at_least` leaves them out"
+        "if `logctl group lag` shows that these partitions are quiet, and the group's `progress` is not overdue, "
+        "compare `records_at_least`"
     )
 
 

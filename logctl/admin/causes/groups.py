@@ -346,7 +346,8 @@ def _lost(backlog: Backlog) -> Cause | None:
     if behind[0][0].is_shared:
         hint, remedies = "extend the retention; the share group resumes at the first offset by itself", []
     elif all(entry.skipped for entry, _ in behind):
-        hint, remedies = "the consumers have resumed by auto.offset.reset; extend the retention, or add consumers", []
+        hint = "the consumers have resumed; with auto.offset.reset=latest they have also skipped records that still "
+        hint, remedies = f"{hint}exist, which `logctl group reset --to-earliest` delivers", []
     return cause(
         "group-losing-records",
         "critical" if backlog.members else "warning",

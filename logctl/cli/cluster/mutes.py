@@ -89,6 +89,8 @@ def mute_command(
     for mute in mutes:
         remark = "" if mute.name in reported else "; this cause is not reported now"
         output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")
+    if cause.startswith("group ") and not any(mute.name.startswith("group-losing-records ") for mute in mutes):
+        session.front_end.note("a loss of the group's records is still shown; the key Z mutes it in the dashboard")
 
 
 @cluster_command

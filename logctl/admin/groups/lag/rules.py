@@ -37,7 +37,7 @@ from logctl.admin.groups.lag.history import (
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.rebalances import REBALANCING_SHARE
 from logctl.admin.groups.lag.trend import TREND_S, LagPoint, SlowWord, latest_until, slow_word
-from logctl.admin.groups.lag.verdict import PATIENCE_S, LagVerdict, patience_for
+from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
 from logctl.admin.groups.lag.words import Progress
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
@@ -48,6 +48,9 @@ _RATES_S: Final = 30.0
 _OVERTAKEN_S: Final = 30.0
 _OVERTAKEN_SAMPLES: Final = 5
 _RECOVERED_SHARE: Final = 0.7
+_HANGING_S: Final = 0.8 * MAX_POLL_S
+_CONSOLE_GROUP: Final = "console-consumer-"
+"""Without --group, Apache Kafka's console consumer has this prefix and never commits."""
 _RESTART_S: Final = 60.0
 """How long a group in a crash loop may be without members."""
 
@@ -111,7 +114,7 @@ class GroupRules:
         if entry.end is None:
             return _NO_END
         standstill = self._history.standstills.get(entry[:2])
-        if entry.committed is None and standstill is None:
+        if entry.committed is None and (standstill is None or self._group.name.startswith(_CONSOLE_GROUP)):
             return _EMPTY if entry.end == entry.start else _NO_COMMIT
         if standstill and self._is_unsubscribed(entry):
             reason = f"no member subscribes to the topic, which has {counted(self._unread(entry), 'unread record')}"
@@ -155,7 +158,7 @@ class GroupRules:
         if self._group.members:
             return entry.member is not None or entry.topic in self._topics_being_assigned
         absent_s = self._at_s - self._history.members_seen_s
-        if entry.committed is None and standstill.still_s - absent_s >= self._patience_s:
+        if entry.committed is None and standstill.still_s - absent_s >= _HANGING_S:
             return True  # a hanging member has left after max.poll.interval.ms, and no offset shows the fault
         return standstill.owner_count >= CRASH_LOOP_OWNERS and absent_s <= _RESTART_S
 
@@ -384,7 +387,7 @@ class GroupRules:
         verdict = verdict._replace(
             commit_rate=committed / pace.reads_s, produce_rate=written / (last.at_s - first.at_s)
         )
-        if entry.lag and verdict.word in ("rewinding", "expired"):
+        if entry.lag and verdict.word in ("rewinding", "expired") and not entry.skipped:
             gains = is_read and pace.gain > 0
             return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
         return verdict

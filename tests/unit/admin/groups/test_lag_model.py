@@ -264,11 +264,13 @@ def test_a_loss_stays_visible_after_a_slow_consumer_has_reset_its_offset(start, 
     assert [losses[at_s] for at_s in (200, 210, 400, 590)] == [0, lost, lost, 0]
 
 
-@pytest.mark.parametrize(("leaves_s", "word"), [(300, "stalled"), (40, None)], ids=["hangs", "short visit"])
-def test_a_stall_before_the_first_commit_outlasts_the_membership(leaves_s, word) -> None:
+@pytest.mark.parametrize(
+    ("name", "leaves_s", "word"), [("hangs", 300, "stalled"), ("visits", 150, None), ("console-consumer-7", 900, None)]
+)
+def test_a_stall_before_the_first_commit_outlasts_the_membership(name, leaves_s, word) -> None:
     model = LagModel()
     for at_s in range(0, 500, 10):
-        sample = look(row(0, None, at_s)) if at_s < leaves_s else look(members=())
+        sample = look(row(0, None, at_s), name=name) if at_s < leaves_s else look(name=name, members=())
         model.add(at_s, [sample])
     assert model.judge(sample).verdict.word == word
 
