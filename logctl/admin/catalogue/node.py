@@ -406,7 +406,7 @@ def install(
         str | None,
         Argument(
             "The single-file logctl executable. Default for new machines: the running executable. "
-            "An installed node is upgraded and restarted as by `logctl node upgrade`, unless FILE is an older build "
+            "An installed node is upgraded, a running node as by `logctl node upgrade`, unless FILE is an older build "
             "or a build that the node has left.",
             "FILE",
         ),

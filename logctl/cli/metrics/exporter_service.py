@@ -37,7 +37,7 @@ class ExporterService:
     def __init__(self, service: Service, call: ServiceCall, scope: ExportScope, timeout_s: float) -> None:
         self._service = service
         self._context = call.connection_settings.context
-        self._reader = ClusterReader(call.connection_settings, call.target, scope)
+        self._reader = ClusterReader(call.connection_settings, call.target, scope, is_watcher=True)
         self._unchecked_scope: ExportScope | None = scope
         self._timeout_s = timeout_s
         self._exporter = ClusterExporter()

@@ -224,7 +224,7 @@ class _Worker:
             return
         client = session.cluster.client
         requests_before, bytes_before = client.requests_sent, client.traffic_bytes
-        value = self.source.read(session, self._collector.visible)
+        value = self.source.read(session._replace(watched=True), self._collector.visible)
         _ = value.by_name  # made here and not in the thread of the screen
         state = self.source.state(value) if self.source.state and not value.errors else None
         pause_s = self._backoff.pause_s(state, client.traffic_bytes - bytes_before, time.monotonic())

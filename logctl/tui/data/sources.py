@@ -111,7 +111,7 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.nodes.health import faulty_topics, partition_counts
     from logctl.admin.topics.service_topics import is_service_state
 
-    report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session._replace(watched=True))
+    report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)
     view, incidents = report.observed.view, kept(session, "incidents", IncidentLog)
     _last_seen[tuple(session.cluster.client.bootstrap)] = view, incidents
     [health] = report.items

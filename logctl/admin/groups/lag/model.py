@@ -62,16 +62,16 @@ class LagModel:
         history = self.histories.get(lag.group.name)
         return history.kept_up if history else not lag.total
 
-    def judge(self, lag: GroupLag, is_batch_job: bool = False) -> JudgedGroup:
+    def judge(self, lag: GroupLag, is_batch_job: bool = False, is_watcher: bool = False) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample. `is_batch_job`: the operator has declared the group's
-        times without members as usual."""
+        times without members as usual. `is_watcher`: further samples will follow."""
         if is_unready(lag.group):
             return _judged_unready(lag)
         if lag.group.kind == SHARE:
             verdicts = self._shares.judge(lag)
         else:
             history = self.histories[lag.group.name]
-            lag, verdicts = history.lag, tuple(GroupRules(history, self._limits, self._now_ms).verdicts())
+            lag, verdicts = history.lag, tuple(GroupRules(history, self._limits, self._now_ms, is_watcher).verdicts())
             history.kept_up = all(verdict.word == "ok" and not verdict.progress for verdict in verdicts)
         if is_batch_job and not lag.group.members:
             verdicts = tuple(map(_between_runs, verdicts))

@@ -41,6 +41,8 @@ class LagMonitor:
         self._unread = TimeLagReader(fetch_limit or TIME_LAG_PARTITIONS_MAX, clock)
         self.batch_jobs: Collection[str] = ()
         """The groups that are not stopped while they have no members."""
+        self.is_watcher = False
+        """Further samples will follow, so the first sample gives no verdict that needs confirmation."""
         self._quotas, self._has_quotas = QuotaTracker(), False
         self._next_probe_s = 0.0
 
@@ -105,4 +107,4 @@ class LagMonitor:
 
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""
-        return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs))
+        return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))

@@ -36,6 +36,7 @@ def lag_poller(
     monitor = LagMonitor(selection, LagLimits(patience_s, trend_s), topics=topics or None)
 
     def look(session: Session) -> View:
+        monitor.is_watcher = session.watched
         if topics and not monitor.looks:
             _check_topics(session, topics)
         if span_s is not None and not monitor.looks:

@@ -90,7 +90,8 @@ class _Pace(NamedTuple):
 class GroupRules:
     """Judges the latest sample of a group."""
 
-    def __init__(self, history: GroupHistory, limits: LagLimits, now_ms: int) -> None:
+    def __init__(self, history: GroupHistory, limits: LagLimits, now_ms: int, is_watcher: bool = False) -> None:
+        self._awaits_second_sample = is_watcher and len(history.samples) == 1
         self._history, self._limits, self._now_ms = history, limits, now_ms
         self._group, self._rows, self._commits = history.lag.group, history.lag.partitions, history.commits
         self._at_s = history.samples[-1].at_s
@@ -200,7 +201,7 @@ class GroupRules:
             return _stopped(unread, still_s, True)
         has_ended = self._had_members or bool(commits and commits.is_recent)
         is_new = not has_ended and age_s is not None and age_s < self._patience_s
-        if not is_confirmed and (self._is_written or is_new):
+        if not is_confirmed and (self._is_written or is_new or self._awaits_second_sample):
             reason = f"no member owns the partition, with {counted(unread, 'record')} unread; a consumer may be "
             reason += "restarting, or commit without joining"
             return LagVerdict(None, reason, still_s=still_s, is_pending=True, is_confirmed=False)

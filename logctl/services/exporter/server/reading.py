@@ -88,7 +88,14 @@ class ClusterReading:
 class ClusterReader:
     """Makes one reading at a time. Use as a context manager."""
 
-    def __init__(self, connection_settings: ConnectionSettings, target: ClusterTarget, scope: ExportScope) -> None:
+    def __init__(
+        self,
+        connection_settings: ConnectionSettings,
+        target: ClusterTarget,
+        scope: ExportScope,
+        *,
+        is_watcher: bool = False,
+    ) -> None:
         self._scope = scope
         self._context = connection_settings.context
         self._exits = ExitStack()
@@ -98,6 +105,7 @@ class ClusterReader:
         self._health_session = sessions[-1]
         self._time_lag = TimeLagReader(scope.fetch_limit if TIME_LAG in scope.parts else 0)
         self._groups = LagMonitor(GroupSelection())
+        self._groups.is_watcher = is_watcher
         self._health = HealthReader(scope.parts)
         self._topics: Mapping[str, Topic] = {}
 

@@ -88,6 +88,7 @@ class Watcher:
         self.every_s, self.fault_s = chance.choice([2, 5, 5, 10, 15, 30]), None
         self.probes = SimulatedProbes(self.app, chance.random() < 0.7)
         self.monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
+        self.monitor.is_watcher = True
         self._events, self._event_s, self._sample_s = play(self.app), 0, chance.randint(1, 200)
 
     def statements(self, until_s):

@@ -15,8 +15,7 @@ def false_warning(play, seed):
     watcher = Watcher(play, seed)
     for statement in watcher.statements(620):
         verdict = statement.judged.verdict
-        looks_reset = watcher.monitor.looks == 1 and not verdict.is_confirmed  # a job with one or two commits
-        is_fault = verdict.word not in ("ok", None) and not looks_reset
+        is_fault = verdict.word not in ("ok", None)
         if is_fault or statement.warnings or statement.offers_skip or statement.judged.quota:
             return f"{play.__name__}, seed {seed}, at {watcher.app.now_s} s: {verdict.word}, {verdict.reason}"
     return None
