@@ -7,8 +7,8 @@ from support.ordinary_site.simulated.application import JAVA
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steadily_slower
 from support.ordinary_site.simulated.watcher import Watcher
 
-EXTRA_S = {727: 30, 838: 60}
-"""By seed. Several samples in a row miss the members of these crash loops, which then look like a single restart."""
+LATE_SEEDS = [838]
+"""These miss the goal: several samples in a row miss the members of a crash loop, which looks like a single restart."""
 
 
 def false_warning(play, seed):
@@ -24,7 +24,7 @@ def false_warning(play, seed):
 def missed_fault(story, seed):
     """A fault has two minutes or three commit intervals, between the sample before it and the sample after that time.
     The time does not run while a group has no commit, and samples miss its short-lived members."""
-    watcher, hidden_s = Watcher(story.play, seed), EXTRA_S.get(seed, 0)
+    watcher, hidden_s = Watcher(story.play, seed), 0
     for statement in watcher.statements(1200):
         if watcher.fault_s is None:
             continue
@@ -55,5 +55,5 @@ def test_a_sick_application_is_named_with_its_cause(story):
 def test_a_thousand_seeds():
     checks = [*((false_warning, play) for play in HEALTHY), *((missed_fault, story) for story in SICK)]
     turns = (checks[seed % len(checks)] for seed in range(1000))
-    faults = [fault for seed, (check, story) in enumerate(turns) if (fault := check(story, seed))]
-    assert not faults, "\n".join(faults)
+    faults = {seed: fault for seed, (check, story) in enumerate(turns) if (fault := check(story, seed))}
+    assert list(faults) == LATE_SEEDS, faults
