@@ -13,7 +13,7 @@ from logctl.client.admin.coordinator_faults import (
 )
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import GroupOverview, describe, list_broker_groups
-from logctl.client.coordinators import Coordinators
+from logctl.client.coordinators import GROUP, Coordinators, find_coordinators
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import near_names
 from logctl.client.routing import Cluster, refusal
@@ -68,7 +68,7 @@ def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadlin
     """Return the groups selected, of every broker; a broker that does not answer is named among the failures. Raises
     when none does."""
     pending = set(cluster.refresh(deadline).brokers)
-    groups: dict[str, GroupOverview] = {}
+    groups: dict[str, list[GroupOverview]] = {}
     failures: dict[str, LogctlError] = {}
     existing: set[str] = set()
     backoff = Backoff()
@@ -85,14 +85,28 @@ def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadlin
                 failures[f"broker {node_id}"] = refusal(subject, listed.error_code)
             else:
                 existing.update(group.name for group in listed.groups)
-                groups.update((group.name, group) for group in listed.groups if selection.includes(group))
+                for group in filter(selection.includes, listed.groups):
+                    groups.setdefault(group.name, []).append(group)
         failures.update(_silent(gathered.missing))
         pending = loading
         if pending:
             backoff.pause(deadline)
     if not failures:
         report_patterns(selection.names, existing, "group", cluster.warn_operator)
-    return FoundGroups([groups[name] for name in sorted(groups)], failures, cluster.cluster_id)
+    return FoundGroups(_of_present_coordinators(cluster, groups, deadline), failures, cluster.cluster_id)
+
+
+def _of_present_coordinators(
+    cluster: Cluster, listings: Mapping[str, list[GroupOverview]], deadline: Deadline
+) -> list[GroupOverview]:
+    """Return each group once, sorted by name. A broker that returns from a pause still lists its former groups for a
+    moment, and would answer with their old offsets, so FindCoordinator decides between several brokers."""
+    disputed = [name for name, entries in listings.items() if len(entries) > 1]
+    coordinators = find_coordinators(cluster, GROUP, disputed, {}, {}, deadline) if disputed else {}
+    present = {(name, broker.node_id) for name, broker in coordinators.items()}
+    return [
+        max(listings[name], key=lambda group: (group.name, group.coordinator) in present) for name in sorted(listings)
+    ]
 
 
 def group_names(cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:

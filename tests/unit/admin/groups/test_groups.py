@@ -330,3 +330,11 @@ def test_a_type_that_the_cluster_s_features_are_too_old_for_has_no_groups() -> N
         )
         with pytest.raises(OperationFailed, match="group e does not exist"):
             describe_groups(Coordinators(cluster), GroupSelection(("e",)), Deadline(5))
+
+
+@pytest.mark.parametrize("former", [1, 3])
+def test_a_group_that_a_former_coordinator_still_lists_is_read_from_the_present_coordinator(former) -> None:
+    with Groups({"billing": 2}, {"orders": [1]}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        scripted.brokers[former].answer("ListGroups", lambda request, version: scripted.listed(2))
+        [lag] = lag_of_groups(Cluster(client), GroupSelection(), Deadline(30.0), times=False).groups
+        assert (lag.total, scripted.brokers[former].count("OffsetFetch")) == (END - COMMITTED, 0)
