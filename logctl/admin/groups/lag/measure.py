@@ -482,12 +482,26 @@ def _share_row(
 
 
 def with_losses_checked(coordinators: Coordinators, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
-    """Fetch the commits of running groups again if they lie before a partition's start, which is read later. Kafka
-    Streams deletes the records of its repartition topics as soon as it has committed them."""
+    """Fetch the commits of running groups again if they lie before a partition's start, which is read later. An
+    application may delete records as soon as it has committed them."""
+    lags = [_without_repartition_purges(lag) if lag.group.members else lag for lag in lags]
     running = (lag for lag in lags if lag.group.members and lag.group.kind != SHARE)
     groups = {lag.group.name: lag.group for lag in running if any(entry.lost for entry in lag.partitions)}
     positions = positions_of(coordinators, groups, {}, deadline) if groups else {}
     return [_without_purged(lag, positions[lag.group.name]) if lag.group.name in positions else lag for lag in lags]
+
+
+def _without_repartition_purges(lag: GroupLag) -> GroupLag:
+    """Move the positions in a running Kafka Streams application's repartition topics up to their partitions' starts.
+    The application deletes records there after each commit, even before a transaction's offsets become visible."""
+    prefix = f"{lag.group.name}-"
+    rows = (
+        row._replace(committed=row.start)
+        if row.topic.endswith("-repartition") and row.topic.startswith(prefix) and row.lost
+        else row
+        for row in lag.partitions
+    )
+    return lag._replace(partitions=tuple(rows))
 
 
 def _without_purged(lag: GroupLag, topics: Entries) -> GroupLag:

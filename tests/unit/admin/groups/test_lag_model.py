@@ -9,7 +9,7 @@ import pytest
 from logctl.admin.groups.commit_times import LoggedCommit, summary_of
 from logctl.admin.groups.lag import measure
 from logctl.admin.groups.lag.listing import catch_up_text
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, with_losses_checked
 from logctl.admin.groups.lag.model import LagModel
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
@@ -281,3 +281,10 @@ def test_a_stuck_partition_is_still_stalled_after_an_outage():
         lag = look(row(0, 0, at_s + 5), row(1, at_s, at_s + 5))
         model.add(at_s, [] if 150 < at_s < 250 else [lag])
         assert at_s < 250 or model.judge(lag).verdict.word == "stalled"
+
+
+@pytest.mark.parametrize(("members", "lost"), [((READER,), 0), ((), 4)], ids=["running", "stopped"])
+def test_records_that_a_running_streams_application_purges_are_not_lost(members, lost) -> None:
+    entry = row(0, 5, 20)._replace(topic="g-counts-repartition", start=9)
+    [lag] = with_losses_checked(None, [look(entry, members=members)], None)
+    assert lag.partitions[0].lost == lost
