@@ -79,6 +79,11 @@ def possible_ids(topic: str) -> list[str]:
     return [name[:index] for index in range(len(name) - 1, 0, -1) if name[index] == "-"]
 
 
+def is_purged_by(application: str, topic: str) -> bool:
+    """Return whether an application that reads the topic also deletes the records that it has read (rule 2)."""
+    return role_of(topic) in (REPARTITION, SUBSCRIPTION) and application in possible_ids(topic)
+
+
 def _operator_name(topic: str) -> str:
     """The application id with the name of the store or operator, without what Kafka Streams appends."""
     found = _INTERNAL.fullmatch(topic)

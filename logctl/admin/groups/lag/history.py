@@ -20,6 +20,7 @@ from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.rebalances import Rebalances
 from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, thin
 from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
+from logctl.admin.streams.ownership import is_purged_by
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.client.positions import TopicPartition
 
@@ -281,7 +282,7 @@ class GroupHistory:
         """Note the deleted records that a member has jumped over by `auto.offset.reset`. Records that the member had
         the time to read do not count, nor do those that Kafka Streams deletes after reading them."""
         deleted = (entry.start or 0) - (old.committed or 0)
-        if deleted <= 0 or old.committed is None or entry.lost or entry.topic.endswith("-repartition"):
+        if deleted <= 0 or old.committed is None or entry.lost or is_purged_by(self.lag.group.name, entry.topic):
             return
         if not (old.lost or entry[:2] in self.slow) or not entry.member or consumer_of(old) != consumer_of(entry):
             return

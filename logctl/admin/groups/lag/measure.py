@@ -27,6 +27,7 @@ from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unkno
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses, repartition_topics
+from logctl.admin.streams.ownership import is_purged_by
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
@@ -494,11 +495,8 @@ def with_losses_checked(coordinators: Coordinators, lags: list[GroupLag], deadli
 def _without_repartition_purges(lag: GroupLag) -> GroupLag:
     """Move the positions in a running Kafka Streams application's repartition topics up to their partitions' starts.
     The application deletes records there after each commit, even before a transaction's offsets become visible."""
-    prefix = f"{lag.group.name}-"
     rows = (
-        row._replace(committed=row.start)
-        if row.topic.endswith("-repartition") and row.topic.startswith(prefix) and row.lost
-        else row
+        row._replace(committed=row.start) if row.lost and is_purged_by(lag.group.name, row.topic) else row
         for row in lag.partitions
     )
     return lag._replace(partitions=tuple(rows))

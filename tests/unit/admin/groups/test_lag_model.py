@@ -284,7 +284,8 @@ def test_a_stuck_partition_is_still_stalled_after_an_outage():
 
 
 @pytest.mark.parametrize(("members", "lost"), [((READER,), 0), ((), 4)], ids=["running", "stopped"])
-def test_records_that_a_running_streams_application_purges_are_not_lost(members, lost) -> None:
-    entry = row(0, 5, 20)._replace(topic="g-counts-repartition", start=9)
+@pytest.mark.parametrize("topic", ["g-counts-repartition", "g-join-subscription-response-topic"])
+def test_records_that_a_running_streams_application_purges_are_not_lost(topic, members, lost) -> None:
+    entry = row(0, 5, 20)._replace(topic=topic, start=9)
     [lag] = with_losses_checked(None, [look(entry, members=members)], None)
     assert lag.partitions[0].lost == lost
