@@ -22,7 +22,14 @@ from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.groups.groups import GroupSelection, meant
 from logctl.admin.groups.lag.measure import Entries, positions_of
 from logctl.admin.streams.instances import has_stream_threads
-from logctl.admin.streams.ownership import GroupEvidence, Ownership, TopicOwner, generated_by, possible_ids, role_of
+from logctl.admin.topics.streams_ownership import (
+    GroupEvidence,
+    Ownership,
+    TopicOwner,
+    generated_by,
+    possible_ids,
+    role_of,
+)
 from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group
 from logctl.client.admin.groups import GroupOverview, describe
 from logctl.client.coordinators import Coordinators

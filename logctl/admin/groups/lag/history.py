@@ -20,7 +20,7 @@ from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.rebalances import Rebalances
 from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, thin
 from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
-from logctl.admin.streams.ownership import is_purged_by
+from logctl.admin.topics.streams_ownership import is_purged_by
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.client.positions import TopicPartition
 

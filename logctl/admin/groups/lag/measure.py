@@ -27,7 +27,7 @@ from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unkno
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses, repartition_topics
-from logctl.admin.streams.ownership import is_purged_by
+from logctl.admin.topics.streams_ownership import is_purged_by
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts

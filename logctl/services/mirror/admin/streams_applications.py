@@ -13,7 +13,7 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.streams.ownership import GroupEvidence, Ownership, role_of
+from logctl.admin.topics.streams_ownership import GroupEvidence, Ownership, role_of
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
