@@ -77,6 +77,8 @@ class ResourceKind(NamedTuple):
     """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
     check_new_plan: str = ""
     """(plan, session) -> plan. Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
+    check_aim: str = ""
+    """(plan, session) -> `Remains` events. Reads whether the operator's request is met (`changes/aims.py`)."""
     check_stored_steps: str = ""
     """(steps, session, id of the undone plan or None). Refuses steps from a file or the journal that no longer fit."""
     preview_lines: str = ""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Step
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
@@ -111,6 +112,18 @@ class Verified(NamedTuple):
     sentence: str = ""
 
 
+class Remains(NamedTuple):
+    """A part of what the operator asked for is not true. The consequence's message says what remains, and its advice
+    gives the command for that. With `fails`, the change ends as partly done."""
+
+    consequence: Consequence
+    fails: bool = False
+
+    def needs_warning(self, shown: Iterable[Consequence] | None) -> bool:
+        """Return whether neither the `shown` consequences nor the change's error have this message."""
+        return not self.fails and all(entry.message != self.consequence.message for entry in shown or ())
+
+
 class Unjournalled(NamedTuple):
     """The journal is switched off."""
 
@@ -132,6 +145,7 @@ Event = (
     | ItemFailed
     | Waiting
     | Verified
+    | Remains
     | Unjournalled
     | Unwritten
 )

@@ -25,8 +25,11 @@ not begun is reported as failed, with the reason, so that every resource of the 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
+from logctl.admin.changes.aims import check_aims
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import (
     Action,
     Event,
@@ -38,6 +41,7 @@ from logctl.admin.changes.events import (
     ItemFailed,
     Outcomes,
     PlanBegun,
+    Remains,
     StepLeftOut,
     StepStarted,
     Unwritten,
@@ -93,6 +97,8 @@ class Recorder:
     def lost(self, number: int, error: LogctlError) -> None: ...
 
     def verified(self, seen: Mapping[Resource, State]) -> None: ...
+
+    def remains(self, consequence: Consequence) -> None: ...
 
     def ended(self, outcome: str, error: LogctlError | None) -> None: ...
 
@@ -214,12 +220,30 @@ class _Run:
         self._failed: dict[Resource, LogctlError] = {}
         self._sentences = sentences
         self._seen: dict[Resource, State] = {}
+        self._unmet: list[str] = []
         self._doubtful: set[Resource] = set()
         self._doubt: DeadlineExceeded | None = None
         self._halt: LogctlError | None = None
         """Why no further step is begun."""
 
     def events(self) -> Generator[Event, None, None]:
+        """Yield the events of the run, and record what remains. An exception of the reader, such as HandedOver, is
+        passed on to the running step."""
+        events = self._events()
+        with suppress(StopIteration):
+            event = next(events)
+            while True:
+                try:
+                    if isinstance(event, Remains):
+                        self._write(self._recorder.remains, event.consequence)
+                        self._unmet += [event.consequence.sentence] if event.fails else []
+                    yield event
+                except BaseException as thrown:
+                    event = events.throw(thrown)
+                else:
+                    event = next(events)
+
+    def _events(self) -> Generator[Event, None, None]:
         self._recorder.planned()
         try:
             yield PlanBegun(self._recorder.plan_id, len(self._left.steps))
@@ -228,6 +252,9 @@ class _Run:
             if not isinstance(self._halt, Unreachable | DeadlineExceeded):
                 yield from self._verify()
             self._raise_failures()
+            yield from check_aims(self._plan, self._session)
+            if self._unmet:
+                raise PartialFailure(f"the change is incomplete: {self._plan.title}", self._unmet)
             if self._halt is not None:
                 yield Unwritten(self._halt)
         except HandedOver:

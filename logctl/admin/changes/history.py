@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from
@@ -58,6 +59,7 @@ class JournalledPlan:
         self.verified: dict[Resource, State] = {}
         self.restored: set[str] = set()
         """Topics whose temporary settings were taken back."""
+        self.remaining: list[ListedConsequence] = []
         self.resumed_by: list[str] = []
         self.outcome: str | None = None
         self.error = ""
@@ -129,7 +131,7 @@ class JournalledPlan:
 
     def _on_resumed(self, entry: Mapping[str, Any]) -> None:
         self.resumed_by.append(entry["by"])
-        self.outcome, self.error = None, ""
+        self.outcome, self.error, self.remaining = None, "", []
 
     def _on_begun(self, entry: Mapping[str, Any]) -> None:
         number = int(entry["step"])
@@ -150,6 +152,9 @@ class JournalledPlan:
     def _on_verified(self, entry: Mapping[str, Any]) -> None:
         for resource in entry["resources"]:
             self.verified[Resource(resource["kind"], resource["name"])] = resource["seen"]
+
+    def _on_remains(self, entry: Mapping[str, Any]) -> None:
+        self.remaining.append(entry["consequence"])
 
     def _on_restored(self, entry: Mapping[str, Any]) -> None:
         self.restored.add(entry["topic"])

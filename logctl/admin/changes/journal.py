@@ -10,6 +10,7 @@ work goes on, so that a reader knows what may have been sent to the cluster:
     begun      a step is about to be sent (kill -9 from here on: whether it was done is unknown)
     outcome    what the cluster answered for each resource of the step; `lost`: no answer came
     verified   resources that were seen as wanted, with what was seen
+    remains    a part of the request that is not true, with the command for that part
     restored   a topic no longer has the temporary settings that the plan gave it
     ended      how it ended; resumed: a later run takes it up again
 
@@ -35,6 +36,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.executor import Recorder
 from logctl.admin.changes.operation import Plan
@@ -245,6 +247,9 @@ class Recording(Recorder):
     def verified(self, seen: Mapping[Resource, State]) -> None:
         entries = [{**resource._asdict(), "seen": concealed(state)} for resource, state in seen.items()]
         self._write("verified", resources=entries)
+
+    def remains(self, consequence: Consequence) -> None:
+        self._write("remains", consequence=concealed(consequence.document()))
 
     def ended(self, outcome: str, error: LogctlError | None) -> None:
         whole = False

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
+from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing
 from logctl.admin.listings.text import neutral
@@ -58,6 +59,7 @@ class ShownPlan(ListedPlan):
     changed_at: Annotated[str, "time of the plan's latest entry in the audit journal: ISO 8601, UTC"]
     resumed_by: Annotated[list[str], "user@host of each logctl command that resumed the interrupted change"]
     warnings: list[str]
+    remaining: Annotated[list[ListedConsequence], "the parts of the request that were not true after the change"]
     changes: list[ShownChange]
     steps: list[ShownStep]
 
@@ -112,6 +114,7 @@ def shown(record: JournalledPlan) -> ShownPlan:
         "changed_at": record.changed_at,
         "resumed_by": list(record.resumed_by),
         "warnings": list(plan.warnings),
+        "remaining": record.remaining,
         "changes": [
             {
                 "kind": change.resource.kind,
@@ -157,5 +160,6 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),
         *([f"error: {plan['error']}"] if plan["error"] else []),
+        *(f"remained: {entry['message']}; {entry['advice']}".removesuffix("; ") for entry in plan.get("remaining", ())),
     ]
     return "".join(f"{neutral(line)}\n" for line in lines) + history_text(changes, table)

@@ -66,7 +66,8 @@ class Plan(NamedTuple):
     """Changes and the steps that bring them about. No steps: it is already so, and `notes` say why. `summary`: what all
     steps together amount to, where that is not plain from them. `consequences`: None until they were computed for a
     preview; they hold current figures, so a plan that is read from a file gets new ones. `services`: the URLs of the
-    services that it was planned against, and `service_ids` their identities."""
+    services that it was planned against, and `service_ids` their identities. `aims`: what the operator asked
+    for, by kind of resource, as JSON data for that kind's `check_aim`."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -79,6 +80,7 @@ class Plan(NamedTuple):
     consequences: tuple[Consequence, ...] | None = None
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
+    aims: Mapping[str, Any] = MappingProxyType({})
 
     @property
     def risk(self) -> Risk:
@@ -125,6 +127,7 @@ class Plan(NamedTuple):
                 **({"consequences": [entry.document() for entry in self.consequences]} if self.consequences else {}),
                 **({"services": self.services} if self.services else {}),
                 **({"service_ids": self.service_ids} if self.service_ids else {}),
+                **({"aims": self.aims} if self.aims else {}),
             }
         )
         return document

@@ -40,7 +40,7 @@ def plan_from(document: object, where: str) -> Plan:
         node.refuse(f"logctl_plan: plan format {version!r} is not supported; this logctl reads format {PLAN_VERSION}")
     node.only(
         "logctl_plan title cluster_id changes steps notes warnings wants summary consequences services service_ids "
-        "command"
+        "aims command"
     )
     identities = node["service_ids"]
     return Plan(
@@ -54,6 +54,7 @@ def plan_from(document: object, where: str) -> Plan:
         summary=node["summary"].texts(),
         services=_named_texts(node["services"]),
         service_ids={name: _named_texts(identities[name]) for name in identities.mapping()} if identities.value else {},
+        aims=node["aims"].mapping() if node["aims"].value else {},
     ).with_implied_changes()
 
 

@@ -103,7 +103,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
     changes = [change for change in plan.changes if _has_visible_states(change)]
     tables = [*tables_of(changes), *step_tables(plan)]
     tabled = {change.resource for table in tables for change in table.covers}
-    notes = [PreviewLine(f"{note}; nothing to do") for note in plan.notes]
+    notes = [*map(PreviewLine, note_sentences(plan))]
     unlisted = {change.resource: change for change in changes if not verbose and change.resource not in tabled}
     steps = [
         *map(PreviewLine, (*service_lines(plan), *plan.summary)),
@@ -118,6 +118,12 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
         [_shown_table(table, more) for table in tables],
         _difference_lines(changes) if verbose else [],
     )
+
+
+def note_sentences(plan: Plan) -> list[str]:
+    """Return the plan's notes. They end in 'nothing to do', unless a plan without steps misses its aim."""
+    ending = "nothing changes" if plan.consequences and not plan.steps else "nothing to do"
+    return [f"{note}; {ending}" for note in plan.notes]
 
 
 def verdict_of(plan: Plan) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -21,10 +22,14 @@ _TIMEOUT_S: Final = 5.0
 
 def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False) -> tuple[Consequence, ...]:
     """Return the consequences, warnings first. What cannot be read is named as unknown, and never stops the change.
-    The time that this takes does not count against the session's deadline."""
+    The time that this takes does not count against the session's deadline.
+
+    The consequences of a plan without steps are what remains of its aims."""
+    if not plan.steps:
+        return tuple(event.consequence for event in check_aims(plan, session))
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
     names = dict.fromkeys(name for kind in dict.fromkeys(kinds) for name in _assessor_names(kind))
-    assessors: list[Assessor] = [load(name) for name in names if plan.steps]
+    assessors: list[Assessor] = [load(name) for name in names]
     consequences = [
         consequence
         for assess in assessors

@@ -21,8 +21,9 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.cluster_lock import only_run_on
-from logctl.admin.changes.events import Event, StepStarted
+from logctl.admin.changes.events import Event, Remains, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal
@@ -129,7 +130,7 @@ class PlaybookRetries(NamedTuple):
 
 
 class PlaybookWarns(NamedTuple):
-    """A warning about a step whose change the confirmed plan did not show."""
+    """A warning about a step whose change the confirmed plan did not show, or that missed its aim."""
 
     key: str
     sentence: str
@@ -423,6 +424,7 @@ class PlaybookRun:
             )
         if not run.plan.steps and run.origin.resumes is None:
             self._notes[key] = run.plan.notes
+            yield from (PlaybookWarns(key, event.consequence.sentence) for event in check_aims(run.plan, run.session))
             return UNCHANGED
         self._changed = True
         answer = Confirmation(True, name_of(run.plan, self._session.context))
@@ -431,6 +433,8 @@ class PlaybookRun:
             for event in events:
                 if isinstance(event, StepStarted):
                     self._note_started(key)
+                elif isinstance(event, Remains) and event.needs_warning(run.plan.consequences):
+                    yield PlaybookWarns(key, event.consequence.sentence)
                 yield PlaybookProgress(key, event)
         finally:
             events.close()

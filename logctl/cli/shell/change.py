@@ -13,7 +13,7 @@ from typing import Protocol, runtime_checkable
 
 from logctl.admin.changes.operation import Operation, Unresolved
 from logctl.admin.changes.plan_files import read_plan
-from logctl.admin.changes.preview import preview, service_lines
+from logctl.admin.changes.preview import note_sentences, preview, service_lines
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, plan_or_continue, resume_plan
@@ -119,6 +119,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
 
 def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Confirmation:
     if not run.plan.steps:
+        run.assess()
         warn_of(run.plan)
         return Confirmation()
     try:
@@ -166,7 +167,7 @@ def _shares_destination() -> bool:
 def _nothing_to_do(account: Account, flags: ChangeFlags) -> int:
     for line in () if account.begun else service_lines(account.plan):
         output.note(line)
-    for sentence in account.plan.notes:
-        output.note(f"{sentence}; nothing to do")
+    for sentence in note_sentences(account.plan):
+        output.note(sentence)
     account.report(flags.form)
     return Exit.DONE

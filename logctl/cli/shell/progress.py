@@ -16,6 +16,7 @@ from logctl.admin.changes.events import (
     ItemFailed,
     PlanBegun,
     Progressed,
+    Remains,
     StepStarted,
     Unjournalled,
     Unwritten,
@@ -55,6 +56,7 @@ class Account:
         self.seen: list[Verified] = []
         self.accepted: dict[Resource, None] = {}
         self.failed: dict[Resource, LogctlError] = {}
+        self._remaining: list[Remains] = []
         self._pulse = Pulse()
         self._step = self._sentence = ""
         self._under_way: Progressed | None = None
@@ -92,6 +94,10 @@ class Account:
         elif isinstance(event, Verified):
             self.seen.append(event)
             self._pulse.print_line(outcome(event))
+        elif isinstance(event, Remains):
+            self._remaining.append(event)
+            if event.needs_warning(self.plan.consequences):
+                self._pulse.print_line(f"warning: {event.consequence.sentence}")
         elif isinstance(event, Unjournalled):
             self._pulse.print_line(f"warning: {event.sentence}")
         elif isinstance(event, Unwritten):
@@ -141,6 +147,8 @@ class Account:
 
     def _document(self) -> dict[str, Any]:
         consequences = concealed([entry.document() for entry in self.plan.consequences or ()])
+        checked = concealed([event.consequence.document() for event in self._remaining])
+        remaining = checked if self.plan.steps else consequences
         return {
             "id": self.plan_id,
             "title": self.plan.title,
@@ -154,7 +162,8 @@ class Account:
             "notes": [*self.plan.notes, *(event.sentence for event in self.seen if event.sentence)],
             "warnings": self.plan.document_warnings(),
             **({"consequences": consequences} if consequences else {}),
-            "complete": not self.failed,
+            **({"remaining": remaining} if remaining else {}),
+            "complete": not self.failed and not any(event.fails for event in self._remaining),
             "errors": [
                 {"name": str(resource), "error": error.kafka_name, "message": error.message, "hint": error.hint}
                 for resource, error in self.failed.items()

@@ -23,6 +23,7 @@ from logctl.admin.changes.events import (
     ItemDone,
     ItemFailed,
     PlanBegun,
+    Remains,
     Unjournalled,
     Unwritten,
     Verified,
@@ -130,6 +131,8 @@ class Job:
         """The partitions that the cluster was moving when the job was stopped."""
         self.lines: list[Span] = []
         """The results so far, a sentence each."""
+        self.remaining: list[str] = []
+        """The parts of the request that are not true after the change."""
         self.error: LogctlError | None = None
         self.plan_id: str | None = None
         self.can_be_undone = False
@@ -206,6 +209,8 @@ class Job:
             return ": ".join(filter(None, (self.checklist.position if self.checklist else "", self.progress.text)))
         if self.state is not JobState.DONE:
             return self.question if self.state in (JobState.ASKING, JobState.APPROVING) else ""
+        if self.remaining:
+            return f"warning: {self.remaining[0]}"
         if self.moves is not None and self.checklist is None:
             sizes = self.moves.copied_bytes
             return f"moved {counted(len(sizes), 'partition')}, copied {size_text(sum(sizes.values()))}"
@@ -266,6 +271,7 @@ class Job:
         if isinstance(run, ChecklistRun):
             self.checklist, run.approve = run.checklist, self._approve
         elif not run.plan.steps:
+            self.remaining = [entry.message for entry in run.plan.consequences or ()]
             self._end(JobState.DONE, None)
             return
         if any(step.action == "replicas.move" for step in run.plan.steps):
@@ -335,6 +341,10 @@ class Job:
             self.lines.append((named + event.error.message, ALERT))
         elif isinstance(event, Verified):
             self.lines.append((outcome(event), WARNING if _had_ended(event) else GOOD))
+        elif isinstance(event, Remains) and not event.fails:
+            self.remaining.append(event.consequence.message)
+            if event.needs_warning(self.plan.consequences if self.plan else ()):
+                self._warn(event.consequence.sentence)
         elif isinstance(event, Unjournalled):
             self._warn(event.sentence)
         elif isinstance(event, Unwritten):

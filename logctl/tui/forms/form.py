@@ -69,6 +69,7 @@ class HandMadeForm(FormModel):
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Plan the request in a worker thread, and return the main lines of its preview. Raises LogctlError."""
+        from logctl.admin.changes.preview import note_sentences
         from logctl.admin.runner import plan_or_continue
 
         assert isinstance(request.task, ChangeTask)
@@ -77,7 +78,7 @@ class HandMadeForm(FormModel):
         shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
         lines = consequence_rows(shown, run.plan.warnings, width, self.advice)
         if not run.plan.steps:
-            return [*lines, *([(f"{self.advice(note)}; nothing to do", MUTED)] for note in run.plan.notes)]
+            return [*lines, *([(self.advice(note), MUTED)] for note in note_sentences(run.plan))]
         return [*lines, *self.plan_lines(session, run.plan, width)]
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:

@@ -1,0 +1,30 @@
+"""Checks the aim of a change: whether what the operator asked for is true, whatever the plan's steps were."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.events import Remains
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.contexts.session import Session
+from logctl.admin.plugins import load
+from logctl.client.deadline import Deadline
+from logctl.common.errors import LogctlError
+
+_TIMEOUT_S: Final = 5.0
+
+
+def check_aims(plan: Plan, session: Session) -> Iterator[Remains]:
+    """Yield what remains after a plan that is verified or has no steps. A check that cannot read the cluster yields a
+    warning. The checks' time does not count against the session's deadline."""
+    kinds = (*plan.aims, *(step.action.partition(".")[0] for step in plan.steps))
+    for name in filter(None, dict.fromkeys(resource_kind(kind).check_aim for kind in kinds)):
+        deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
+        try:
+            yield from load(name)(plan, session._replace(deadline=deadline))
+        except LogctlError as error:
+            yield Remains(warning("unknown", f"the result could not be checked: {error.message}"))
+        session.deadline.extend(deadline.elapsed_s)
