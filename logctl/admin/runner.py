@@ -110,8 +110,9 @@ class ChangeRun:
             yield Unjournalled(
                 "LOGCTL_JOURNAL=off: this change is not in the audit journal, and cannot be resumed or undone"
             )
+        assessed = self.whole_plan._replace(consequences=self.plan.consequences)
         try:
-            yield from execute(self.whole_plan, session, run_health_checks, recorder, self._left)
+            yield from execute(assessed, session, run_health_checks, recorder, self._left)
         except (DeadlineExceeded, Unreachable) as error:
             if session.deadline.cancelled:
                 raise Cancelled("the operation was cancelled; nothing was changed") from error

@@ -23,6 +23,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.cluster_lock import only_run_on
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import Event, Remains, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
@@ -188,6 +189,7 @@ class PlaybookRun:
         self._writes = RunJournal(self._journal)
         self._risk = Risk.SAFE
         self._previewed: set[str] = set()
+        self._consequences: tuple[Consequence, ...] | None = None
         self._failures: list[str] = []
         self._notes: dict[str, tuple[str, ...]] = {}
         """Why the change of a step had nothing to do."""
@@ -204,6 +206,7 @@ class PlaybookRun:
 
         Raises what ended it, Cancelled after `cancel`, and PartialFailure when steps failed whose playbook goes on."""
         self._risk, self._previewed = confirmed.risk, {step.sentence for step in confirmed.steps}
+        self._consequences = confirmed.consequences
         with self._alone(confirmed.cluster_id, changes=bool(confirmed.steps)):
             self._begin(confirmed.cluster_id)
             yield PlaybookBegun(self._writes.run_id)
@@ -413,6 +416,8 @@ class PlaybookRun:
         if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
             run.assess(warnings_only=True)
             yield from (PlaybookWarns(key, sentence) for sentence in warning_sentences(run.plan))
+        else:
+            run.plan = run.plan._replace(consequences=self._consequences)
         return (yield from self._carry_out(run, key))
 
     def _carry_out(self, run: ChangeRun, key: str) -> Events:
@@ -433,9 +438,10 @@ class PlaybookRun:
             for event in events:
                 if isinstance(event, StepStarted):
                     self._note_started(key)
-                elif isinstance(event, Remains) and event.needs_warning(run.plan.consequences):
+                if not isinstance(event, Remains):
+                    yield PlaybookProgress(key, event)
+                elif event.needs_warning(run.plan.consequences):
                     yield PlaybookWarns(key, event.consequence.sentence)
-                yield PlaybookProgress(key, event)
         finally:
             events.close()
         return {"changed": True}

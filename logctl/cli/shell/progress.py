@@ -94,7 +94,11 @@ class Account:
         elif isinstance(event, Verified):
             self.seen.append(event)
             self._pulse.print_line(outcome(event))
-        elif isinstance(event, Remains):
+        else:
+            self._warn_of(event)
+
+    def _warn_of(self, event: Remains | Unjournalled | Unwritten) -> None:
+        if isinstance(event, Remains):
             self._remaining.append(event)
             if event.needs_warning(self.plan.consequences):
                 self._pulse.print_line(f"warning: {event.consequence.sentence}")
