@@ -27,6 +27,7 @@ _KAFKA: Final = (
             "topics:of_new_topics",
             "topics:of_write_tolerance",
             "topics:of_added_partitions",
+            "topics:of_batch_limit",
             "compaction:of_compaction",
         ),
     ),

@@ -13,7 +13,7 @@ from logctl.admin.changes.snapshot import Resource, topics_of
 from logctl.admin.configs.losses import inherited
 from logctl.admin.consequences.compaction import of_compaction
 from logctl.admin.consequences.retention import of_retention
-from logctl.admin.consequences.topics import of_write_tolerance
+from logctl.admin.consequences.topics import of_batch_limit, of_write_tolerance
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.wording import counted, listed
@@ -56,7 +56,7 @@ def of_broker_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
         for topic, pairs in sorted(settings.items(), key=lambda item: (item[0].startswith("__"), item[0]))
     )
     if changes:
-        for assess in (of_write_tolerance, of_retention, of_compaction):
+        for assess in (of_write_tolerance, of_retention, of_compaction, of_batch_limit):
             yield from assess(plan._replace(changes=changes), session)
 
 

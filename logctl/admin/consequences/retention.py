@@ -108,7 +108,8 @@ def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield unknown(f"what the new local retention removes of {listed(rest)} was not estimated", topics=rest)
     for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
         try:
-            sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)
+            settings = _settings(cluster, topic, deadline)
+            sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, settings, deadline)
             starts = {place: partition.local_start_offset or 0 for place, partition in tiered.items()}
             cuts = _cuts(cluster, topic, limits, sizes, starts, deadline).values()
         except LogctlError as error:
@@ -202,13 +203,17 @@ def deletion_by_limits(
 ) -> Consequence:
     """Estimate what the limits delete. They are those of the whole log, with its remote part."""
     cluster, deadline = session.cluster, session.deadline
-    sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)
+    settings = _settings(cluster, topic, deadline)
+    sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, settings, deadline)
     remote = {place: tiered[place].remote_only_bytes if place in tiered else 0 for place in sizes}
     has_sizes = None not in remote.values()
     if not has_sizes and "retention.bytes" in limits:
         raise LogctlError("the brokers do not report the size of the records in remote storage")
     whole = {place: size_bytes + (remote[place] or 0) for place, size_bytes in sizes.items()}
-    cuts = _cuts(cluster, topic, limits, whole if has_sizes else dict.fromkeys(sizes, 1), {}, deadline)
+    # Compaction leaves offsets without records, also between the log start offset and the first record.
+    is_compacted = "compact" in settings.get(_POLICY, "")
+    starts = list_offsets(cluster, dict.fromkeys(sizes, 0), False, deadline) if is_compacted else {}
+    cuts = _cuts(cluster, topic, limits, whole if has_sizes else dict.fromkeys(sizes, 1), starts, deadline)
     records = sum(cut.offset - cut.first for cut in cuts.values())
     lost_bytes = sum(cut.deleted_bytes for cut in cuts.values()) if has_sizes else None
     held = f"topic {topic} holds {size_text(sum(whole.values()))}"
@@ -221,7 +226,7 @@ def deletion_by_limits(
         return Consequence("records-deleted", Severity.NOTE, message, fields)
     unread = positions.unread({place: (cut.first, cut.offset) for place, cut in cuts.items()})
     lost = counted(records, "record")
-    lost = lost if lost_bytes is None else f"{size_text(lost_bytes)} (about {lost})"
+    lost = lost if lost_bytes is None else f"{size_text(lost_bytes)} ({'at most' if is_compacted else 'about'} {lost})"
     message = f"{held}; the new retention deletes up to {lost}, in whole segments"
     if lost_bytes and (awaiting_bytes := sum(cut.awaiting_bytes for cut in cuts.values())):
         fields["after_writes_bytes"] = awaiting_bytes
@@ -275,17 +280,19 @@ def _sizes(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartit
     return {(topic, replica.partition): replica.size_bytes for replica in replicas}
 
 
-def _remote_parts(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, PartitionTier]:
+def _remote_parts(
+    cluster: Cluster, topic: str, settings: Mapping[str, str], deadline: Deadline
+) -> dict[TopicPartition, PartitionTier]:
     """No request about tiered storage is sent for a topic that is not tiered."""
-    return remote_parts(cluster, [topic], deadline) if is_true(_setting(cluster, topic, TOPIC_SWITCH, deadline)) else {}
+    return remote_parts(cluster, [topic], deadline) if is_true(settings.get(TOPIC_SWITCH)) else {}
 
 
 def _segment_bytes(cluster: Cluster, topic: str, deadline: Deadline) -> int:
-    segment_bytes = int(_setting(cluster, topic, "segment.bytes", deadline) or 1 << 30)
+    segment_bytes = int(_settings(cluster, topic, deadline).get("segment.bytes") or 1 << 30)
     directories = describe_log_dirs(cluster, deadline, topics={topic: [0]}).found
     return effective_segment_bytes(cluster, segment_bytes, directories)
 
 
-def _setting(cluster: Cluster, topic: str, name: str, deadline: Deadline) -> str | None:
-    described, _ = topic_configs(cluster, [topic], deadline, [name])
-    return next((entry.value for entry in described.get(topic, ()) if entry.name == name), None)
+def _settings(cluster: Cluster, topic: str, deadline: Deadline) -> dict[str, str]:
+    described, _ = topic_configs(cluster, [topic], deadline, [_POLICY, TOPIC_SWITCH, "segment.bytes"])
+    return {entry.name: entry.value for entry in described.get(topic, ()) if entry.value is not None}

@@ -1,4 +1,4 @@
-"""What the shape of a topic means for its clients: the brokers that may fail, and the keys that change partition."""
+"""What the shape of a topic means for its clients: brokers that may fail, keys that move, and refused batches."""
 
 from __future__ import annotations
 
@@ -6,18 +6,20 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.topics.min_isr import tolerance_text
+from logctl.admin.topics.recent_batches import largest_batches
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
 
 _MIN_ISR: Final = "min.insync.replicas"
+_MAX_BATCH: Final = "max.message.bytes"
 _DEFAULT_FACTOR: Final = "default.replication.factor"
 _TOPICS_SAMPLED: Final = 3
 _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
@@ -119,6 +121,36 @@ def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
             message = f"with {new} partitions instead of {old}, about {share:.0%} of the keys of topic {topic} move"
             advice = f"with {2 * old} partitions, half of the keys stay" if new < 2 * old else ""
             yield note("keys-move", f"{message} to another partition", advice, topic=topic, share=round(share, 4))
+
+
+def of_batch_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield a warning for each topic with a recent batch that a lower max.message.bytes would refuse."""
+    wanted = {
+        Entity(*change.resource): _configs(change)[_MAX_BATCH]
+        for change in plan.changes
+        if change.resource.kind == "topic" and change.before is not None and _MAX_BATCH in _configs(change)
+    }
+    described = describe_each(session.cluster, wanted, session.deadline, [_MAX_BATCH]).answers
+    limits = {
+        entity.name: limit_bytes
+        for entity in wanted
+        for config in described.get(entity, ())
+        if config.name == _MAX_BATCH and (limit_bytes := _number(wanted[entity] or inherited(config))) is not None
+        if limit_bytes < (_number(config.value) or 0)
+    }
+    largest = largest_batches(session.cluster, limits, session.deadline) if limits else {}
+    for topic, batch_bytes in sorted(largest.items()):
+        if batch_bytes > limits[topic]:
+            message = (
+                f"topic {topic} has recent batches of up to {size_text(batch_bytes)}; "
+                f"writes of batches above {size_text(limits[topic])} will be refused"
+            )
+            advice = "first lower the producers' batch.size, and check their largest records"
+            yield warning(
+                "batches-refused", message, advice, topic=topic, batch_bytes=batch_bytes, limit_bytes=limits[topic]
+            )
+    if unread := sorted(limits.keys() - largest.keys()):
+        yield unknown(f"the recent batches of {listed(unread)} were not read, and may exceed the limit", topics=unread)
 
 
 def _described(factor: int, minimum: int) -> str:

@@ -1,0 +1,53 @@
+"""Previews that look at a topic's records, compared with what another client then sees."""
+
+from __future__ import annotations
+
+import time
+
+from confluent_kafka import KafkaError, Producer
+from support.clients.librdkafka import SILENCE
+from support.clusters.engine_matrix import only
+from support.waiting import wait_until
+
+pytestmark = only("ours", "apache")
+
+
+def consequences(logctl, *words):
+    return {entry["kind"]: entry for entry in logctl(*words, "--dry-run", "-o", "json").json.get("consequences", ())}
+
+
+def write(cluster, topic, keys, value="v", age_ms=0):
+    """Return the error codes of the records that were refused."""
+    producer, errors = Producer({"bootstrap.servers": cluster.bootstrap, "logger": SILENCE}), []
+    timestamp_ms = int(time.time() * 1000) - age_ms
+    for key in keys:
+        producer.produce(topic, value, key, timestamp=timestamp_ms, on_delivery=lambda error, _: errors.append(error))
+    assert not producer.flush(30)
+    return [error.code() for error in errors if error]
+
+
+def test_a_size_limit_is_compared_with_the_largest_recent_batch(logctl, fresh, cluster):
+    name = fresh("large")
+    change = "config", "set", "--topic", name
+    logctl("topic", "create", name, "--partitions", "3")
+    assert consequences(logctl, *change, "max.message.bytes=1KiB").keys() == {"setting-default"}
+    write(cluster, name, "a", "v" * 5000)
+    write(cluster, name, "abc")
+    batch_bytes = consequences(logctl, *change, "max.message.bytes=1KiB")["batches-refused"]["fields"]["batch_bytes"]
+    assert "refused" not in logctl(*change, f"max.message.bytes={batch_bytes}", "-y").err
+    assert write(cluster, name, "a", "v" * 5000) == []
+    assert "refused" in logctl(*change, f"max.message.bytes={batch_bytes - 1}", "-y").err
+    wait_until(lambda: write(cluster, name, "a", "v" * 5000) == [KafkaError.MSG_SIZE_TOO_LARGE], "the refusal")
+
+
+def test_the_offsets_that_compaction_has_emptied_are_no_old_records(logctl, fresh, cluster):
+    name = fresh("table")
+    logctl("topic", "create", name, "--partitions", "1", "--config=cleanup.policy=compact", "--config=segment.ms=1m")
+    write(cluster, name, "ab" * 500, age_ms=3_600_000)
+    write(cluster, name, "c")
+    if cluster.name == "ours":
+        logctl("compact", "trigger", name, "--wait", "-y")
+    wait_until(lambda: logctl("record", "consume", name, "--count").out == "3\n", "the compaction")
+    change = "config", "set", "--topic", name, "cleanup.policy=compact,delete"
+    assert consequences(logctl, *change)["records-deleted"]["fields"]["records"] == 0
+    assert consequences(logctl, *change, "retention.ms=30m")["records-deleted"]["fields"]["records"] == 2
