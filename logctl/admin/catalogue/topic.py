@@ -103,14 +103,14 @@ def _facts_of(view: ClusterView, topic: Topic, size_bytes: int | None) -> TopicF
         "name": topic.name,
         "internal": topic.internal,
         "partitions": len(topic.partitions),
-        "replication_factor": topic.replication_factor,
+        "replication_factor": topic.with_moves(view.moves).replication_factor,
         "size_bytes": size_bytes,
         "tiered": None if is_unknown else tier is not None,
         "local_retention_ms": None if tier is None else tier.local_retention_ms,
     }
 
 
-_TOPICS_FACT = SnapshotFact("topics", TopicFacts, ("topics", "log_dirs", "tiers"), _topic_facts)
+_TOPICS_FACT = SnapshotFact("topics", TopicFacts, ("topics", "log_dirs", "tiers", "moves"), _topic_facts)
 
 
 class TopicUsageFacts(TopicUsage):
@@ -148,7 +148,7 @@ def list_(
     the reason. It cannot notice records that were written with old timestamps, unless they arrive during --for or
     contradict the retention. Replaces kafka-topics --list.
     """
-    from logctl.admin.topics.partitions import moves_if_lagging
+    from logctl.admin.changes.snapshot import moves_if_lagging
     from logctl.admin.topics.topics import describe_topics, list_topics
 
     if window is not None and idle is None:
@@ -157,8 +157,8 @@ def list_(
     meant = _selection(topics, regex, exclude_internal, missing_ok=if_exists)._replace(empty_ok=True)
     look = describe_topics if with_overrides else list_topics
     found = look(session.cluster, meant, session.deadline)
-    firsts = (topic.partitions[0] for topic in found.topics if topic.partitions)
-    moving = found.moving if with_overrides else moves_if_lagging(session.cluster, firsts, session.deadline)
+    partitions = (partition for topic in found.topics for partition in topic.partitions)
+    moving = found.moving if with_overrides else moves_if_lagging(session.cluster, partitions, session.deadline)
     found = found._replace(topics=[topic for topic in found.topics if topic.configs or not with_overrides])
     view = LISTED.view(listed_topics(found.topics, moving), found.failures, cluster_id=found.cluster_id)
     return _with_usage(session, view, found, idle_s, watch_s) if usage or idle_s is not None else view

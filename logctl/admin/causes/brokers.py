@@ -204,7 +204,7 @@ def _start_remedies(evidence: Evidence, broker: int, down: set[int]) -> list[Rem
 def _drain_remedies(evidence: Evidence, broker: int, down: set[int], damage: _Damage) -> list[Remedy]:
     """Only where each partition has a leader to copy from and a running broker to move to."""
     view = evidence.view
-    factor = max((view.topics[name].replication_factor for name in damage.topics[broker]), default=0)
+    factor = max((view.topics[name].with_moves(view.moves).most_replicas for name in damage.topics[broker]), default=0)
     if damage.offline[broker] or not 0 < factor <= len(view.brokers.keys() - down) or broker in view.brokers:
         return []
     return [change_remedy(f"move broker {broker}'s replicas to other brokers", "reassign execute", drain=[str(broker)])]

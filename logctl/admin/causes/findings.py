@@ -37,6 +37,7 @@ _TITLES: Final = {
     "rack-spread": "Replicas use fewer racks than possible",
     "stray-folders": "An election has dropped records",
     "stuck-moves": "A reassignment is stuck",
+    "unequal-replicas": "Partitions have unequal replica counts",
 }
 _LATE: Final = (
     "a broker that has just started catches up by itself; "
@@ -260,6 +261,9 @@ def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
         return [read_remedy("compare the brokers' settings", ["config", "diff", "--broker", first, "--broker", second])]
     if finding.check == "mixed-builds":
         return [read_remedy("list the nodes' builds", ["node", "list", "-o", "wide"])]
+    if finding.check == "unequal-replicas":
+        factor = {finding.name: str(view.topics[finding.name].most_replicas)}
+        return [change_remedy(f"add replicas to {finding.name}", "reassign execute", replication_factor=factor)]
     if finding.check == "internal-topics":
         topic = finding.name
         factor = {topic: str(min(view.factors[topic], len(view.brokers.keys() | view.fenced)))}

@@ -146,8 +146,8 @@ def _read_status(cluster: Cluster, topics: Mapping[str, Topic], deadline: Deadli
     if cluster.offers("DescribeTieredStorage"):
         return tier_status(cluster, None, deadline)
     failures: dict[str, LogctlError] = {}
-    least = _least_replicas(topics[METADATA_TOPIC]) if METADATA_TOPIC in topics else None
-    safer = [name for name, topic in sorted(topics.items()) if least is not None and _least_replicas(topic) > least]
+    least = topics[METADATA_TOPIC].replication_factor if METADATA_TOPIC in topics else None
+    safer = [name for name, topic in sorted(topics.items()) if least is not None and topic.replication_factor > least]
     return TierStatus(tiered_topics(cluster, safer, deadline, failures), [], failures)
 
 
@@ -236,15 +236,10 @@ def _store_findings(status: TierStatus) -> Iterator[HealthFinding]:
         yield _finding(_OTHER_URL, "cluster", f" between brokers: {'; '.join(urls)}")
 
 
-def _least_replicas(topic: Topic) -> int:
-    """The smallest count, because a partition that is moving has more."""
-    return min((len(partition.replicas) for partition in topic.partitions), default=0)
-
-
 def _replica_findings(status: TierStatus, topics: Mapping[str, Topic]) -> Iterator[HealthFinding]:
     if METADATA_TOPIC in topics:
-        least = _least_replicas(topics[METADATA_TOPIC])
-        factors = {name: _least_replicas(topics[name]) for name in status.topics if name in topics}
+        least = topics[METADATA_TOPIC].replication_factor
+        factors = {name: topics[name].replication_factor for name in status.topics if name in topics}
         if (wanted := max(factors.values(), default=0)) > least:
             safest = max(factors, key=factors.__getitem__)
             rest = f": {METADATA_TOPIC} has {least} per partition, while the tiered topic {safest} has {wanted}"

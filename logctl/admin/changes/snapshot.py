@@ -15,9 +15,10 @@ from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
 from logctl.client.names import is_internal
-from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, refusal
-from logctl.common.errors import LogctlError
+from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, PartitionReassignment, refusal
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 
@@ -32,6 +33,9 @@ IN_PROGRESS: Final = "in_progress"
 BY_STEP: Final = "verified_by_step"
 """In a wanted state: only the step can verify it. No observer reports it, so a resumed plan repeats the step unless the
 journal has its success."""
+Moves = Mapping[tuple[str, int], PartitionReassignment]
+"""The partitions that are moving."""
+_MOVES_TIMEOUT_S: Final = 2.0
 
 
 class Resource(NamedTuple):
@@ -68,18 +72,49 @@ class Partition(NamedTuple):
 
 
 class Topic(NamedTuple):
-    """One topic. `configs` are the settings made on the topic itself, None if not requested or not reported."""
+    """One topic. `configs` are the settings made on the topic itself, None if not requested or not reported.
+    `leaving`: by partition, the replicas that a running reassignment removes; see `with_moves`."""
 
     name: str
     topic_id: bytes
     internal: bool
     partitions: tuple[Partition, ...]
     configs: dict[str, str] | None = None
+    leaving: Mapping[int, tuple[int, ...]] | None = None
+
+    def with_moves(self, moving: Moves | None) -> Topic:
+        """Return the topic with its running reassignments, during which metadata lists old and new replicas."""
+        if not moving:
+            return self
+        places = ((self.name, partition.number) for partition in self.partitions)
+        return self._replace(leaving={place[1]: moving[place].removing for place in places if place in moving} or None)
+
+    def replica_count(self, partition: Partition) -> int:
+        """Return the number of replicas that the partition has once its reassignment, if any, has ended."""
+        leaving = self.leaving.get(partition.number) if self.leaving else None
+        return len({*partition.replicas}.difference(leaving) if leaving else partition.replicas)
 
     @property
     def replication_factor(self) -> int:
-        """Return the number of replicas of the first partition."""
-        return len(self.partitions[0].replicas) if self.partitions else 0
+        """Return the lowest replica count of the partitions, which decides how many brokers may fail."""
+        return min(map(self.replica_count, self.partitions), default=0)
+
+    @property
+    def most_replicas(self) -> int:
+        """Return the highest replica count. A partition that lags is left out unless its reassignment is known: its
+        surplus may belong to a reassignment that the user may not list, or that has just ended."""
+        certain = (
+            partition
+            for partition in self.partitions
+            if len(partition.isr) >= len(partition.replicas) or partition.number in (self.leaving or ())
+        )
+        return max(map(self.replica_count, certain), default=0) or self.replication_factor
+
+    @property
+    def unequal_replicas(self) -> str:
+        """Return a sentence if the partitions have different replica counts, and otherwise ''."""
+        least, most = self.replication_factor, self.most_replicas
+        return f"the partitions of topic {self.name} have {least} to {most} replicas" if least < most else ""
 
     @property
     def id_text(self) -> str:
@@ -175,8 +210,46 @@ def observe(session: Session, wants: SnapshotRequest) -> Snapshot:
 
 def _observe(session: Session, wants: SnapshotRequest) -> Snapshot:
     snapshot = Snapshot() if wants.needs_no_broker else observe_topics(session.cluster, wants, session.deadline)
+    if snapshot.topics:
+        snapshot = snapshot._replace(topics=with_running_moves(session.cluster, snapshot.topics, session.deadline))
     failures = dict(snapshot.failures)
     return snapshot._replace(states=_look_at(session, wants.resources, failures), failures=failures)
+
+
+def moves(cluster: Cluster, deadline: Deadline) -> dict[tuple[str, int], PartitionReassignment] | None:
+    """Return every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or
+    not to this client."""
+    from logctl.client.admin.partitions import under_way
+
+    if not cluster.offers("ListPartitionReassignments"):
+        return None
+    try:
+        return under_way(cluster, None, deadline)
+    except (NotOffered, AccessDenied):
+        return None
+
+
+def may_be_moving(partitions: Iterable[Partition]) -> bool:
+    """Return whether any partition may be under reassignment. A reassignment ends when the partition's replicas are in
+    sync, so only other partitions need the controller."""
+    return any(len(partition.isr) < len(partition.replicas) for partition in partitions)
+
+
+def moves_if_lagging(cluster: Cluster, partitions: Iterable[Partition], deadline: Deadline) -> Moves | None:
+    """Return the running reassignments, or None if the controller does not answer soon. Nothing is sent if all replicas
+    are in sync."""
+    if not may_be_moving(partitions):
+        return {}
+    try:
+        return moves(cluster, deadline.at_most(min(_MOVES_TIMEOUT_S, deadline.left_s / 2)))
+    except (Unreachable, DeadlineExceeded, OperationFailed):
+        return None
+
+
+def with_running_moves(cluster: Cluster, topics: Mapping[str, Topic], deadline: Deadline) -> dict[str, Topic]:
+    """Return the topics with their reassignments, which are requested only if a replica is out of sync."""
+    moving = moves_if_lagging(cluster, (entry for topic in topics.values() for entry in topic.partitions), deadline)
+    return {name: topic.with_moves(moving) for name, topic in topics.items()}
 
 
 def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Change, Plan
-from logctl.admin.changes.snapshot import topics_of
+from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
@@ -180,10 +180,10 @@ def _of_altered_topics(changes: list[Change], session: Session) -> Iterator[tupl
     if not changes:
         return
     cluster, names = session.cluster, [change.resource.name for change in changes]
-    topics, _ = topics_of(cluster, cluster.refresh(session.deadline, names))
+    topics = observe(session, SnapshotRequest(tuple(names))).topics
     described = describe_each(cluster, [Entity("topic", name) for name in names], session.deadline, [_MIN_ISR])
     for name, change in zip(names, changes, strict=True):
         configs: list[Config] = described.answers.get(Entity("topic", name), [])
         minimum = _configs(change)[_MIN_ISR] or next(map(inherited, configs), None)
         if name in topics and str(minimum).isdecimal():
-            yield name, min(len(partition.replicas) for partition in topics[name].partitions), int(str(minimum))
+            yield name, topics[name].replication_factor, int(str(minimum))

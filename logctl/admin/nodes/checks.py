@@ -64,6 +64,7 @@ CHECKS: Final[dict[str, Check]] = {
     "damaged-logs": Check(("damage",), broker_checks.damaged_logs, ("topics", "log_dirs")),
     "stray-folders": Check(("damage",), partition_checks.stray_folders, ("topics", "log_dirs")),
     "mixed-builds": Check(("builds",), build_checks.mixed_builds, ("quorum", "fenced")),
+    "unequal-replicas": Check(("topics",), partition_checks.unequal_replicas, ("moves",)),
 }
 
 

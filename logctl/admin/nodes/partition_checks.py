@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from logctl.admin.changes.snapshot import Partition
+from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.findings import (
     FindingSeverity,
     HealthFinding,
@@ -121,7 +121,7 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
     brokers = len(view.brokers.keys() | view.fenced)
     for name, factor in sorted(view.factors.items()):
         wanted = min(factor, brokers)
-        found = [one.number for one in view.topics[name].partitions if _stays(view, name, one) < wanted]
+        found = _with_fewer_replicas(view.topics[name].with_moves(view.moves), wanted)
         if found:
             count = counted(len(view.topics[name].partitions), "partition")
             goal = f"the {factor} configured" if wanted == factor else f"the cluster's {counted(brokers, 'broker')}"
@@ -129,6 +129,25 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
             command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
             hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
             yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(found))
+
+
+def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Yield the topics whose partitions have different replica counts. During a reassignment that is only a note,
+    because a replication factor changes in waves."""
+    severity = FindingSeverity.INFO if view.moves else FindingSeverity.WARNING
+    for name in sorted(view.topics.keys() - view.factors.keys()):
+        topic = view.topics[name].with_moves(view.moves)
+        if not topic.leaving and len({len(partition.replicas) for partition in topic.partitions}) == 1:
+            continue
+        if numbers := _with_fewer_replicas(topic, most := topic.most_replicas):
+            share = f"{len(numbers)} of {counted(len(topic.partitions), 'partition')}"
+            sentence = f"{share} with fewer than {most} replicas: {first_ten(numbers)}"
+            hint = f"run `logctl topic alter {name} --replication-factor {most}` to add the missing replicas"
+            yield finding_of(severity, f"topic {name}", sentence, hint, len(numbers))
+
+
+def _with_fewer_replicas(topic: Topic, count: int) -> list[int]:
+    return [partition.number for partition in topic.partitions if topic.replica_count(partition) < count]
 
 
 def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -156,9 +175,3 @@ def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[
         sentence = f"{count} cannot be written (some share groups cannot acknowledge records): {first_ten(unwritable)}"
         hint = f"start the brokers that hold the replicas of {SHARE_STATE_TOPIC}"
         yield finding_of(FindingSeverity.CRITICAL, f"topic {SHARE_STATE_TOPIC}", sentence, hint)
-
-
-def _stays(view: ClusterView, topic: str, partition: Partition) -> int:
-    """How many replicas the partition has once a move under way is over."""
-    move = view.moves.get((topic, partition.number))
-    return len(partition.replicas) - (0 if move is None else len(move.removing))

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Filter, Rule
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
-from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics, with_running_moves
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
@@ -132,7 +132,11 @@ def _topics(
         del chosen[name]
     for reason, names in sorted(by_reason.items()):
         cluster.warn_operator(f"not exported unless named with --topic: {', '.join(sorted(names))} ({reason})")
-    return list(map(topic_document, chosen.values()))
+    topics = with_running_moves(cluster, chosen, deadline).values()
+    for topic in topics:
+        if topic.unequal_replicas:
+            cluster.warn_operator(f"{topic.unequal_replicas}; the lowest count is exported")
+    return list(map(topic_document, topics))
 
 
 def misnamed(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[str]) -> list[str]:

@@ -282,7 +282,12 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str
             f"and the file declares {wanted.partitions}: "
             f"partitions can only be added, so declare {have} or more, or make a new topic"
         )
-    if wanted.replication_factor is not None and wanted.replication_factor != factor:
+    if wanted.replication_factor is not None and topic.unequal_replicas:
+        yield (
+            f"{where}: {topic.unequal_replicas}, and the file declares {wanted.replication_factor}: run "
+            f"`logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first"
+        )
+    elif wanted.replication_factor is not None and wanted.replication_factor != factor:
         yield (
             f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: run "
             f"`logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first, or declare "

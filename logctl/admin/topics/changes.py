@@ -290,6 +290,12 @@ class AddPartitions(NamedTuple):
             note = f"topic {self.name} already has {counted(have, 'partition')}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
         self._check_growth(have)
+        if (topic.leaving or {}).get(0):
+            raise OperationFailed(
+                f"partition {self.name}:0 is being moved, and brokers would give each new partition as many replicas "
+                f"as its old and new replicas together ({len(topic.partitions[0].replicas)})",
+                "add the partitions when `logctl reassign status` shows that the move has ended",
+            )
         if snapshot.is_logctl and self.name in _OF_COORDINATORS:
             raise OperationFailed(
                 f"the partition count of {self.name} cannot be changed: coordinators find the state of a group or a "

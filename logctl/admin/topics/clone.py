@@ -11,7 +11,6 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
 from logctl.admin.contexts.session import ClusterTarget, Session
 from logctl.admin.topics.changes import CreateTopic
-from logctl.admin.topics.partitions import Moves, replication_factor
 from logctl.admin.topics.tier_status import COPY_DISABLE
 from logctl.admin.topics.topics import TopicSelection, describe_topics
 from logctl.client.admin.configs import OF_A_MOVE
@@ -33,11 +32,13 @@ class Definition(NamedTuple):
     partitions: int
     replication_factor: int
     configs: Mapping[str, str]
+    unequal_replicas: str = ""
 
 
-def definition_of(topic: Topic, moving: Moves | None = None) -> Definition:
-    factor = replication_factor(topic, moving)
-    return Definition(topic.name, len(topic.partitions), factor, dict(topic.configs or {}))
+def definition_of(topic: Topic) -> Definition:
+    return Definition(
+        topic.name, len(topic.partitions), topic.replication_factor, dict(topic.configs or {}), topic.unequal_replicas
+    )
 
 
 def read_definition(cluster: Cluster, name: str, deadline: Deadline) -> Definition:
@@ -45,12 +46,11 @@ def read_definition(cluster: Cluster, name: str, deadline: Deadline) -> Definiti
     described = describe_topics(cluster, TopicSelection((name,)), deadline)
     for failure in described.failures.values():
         raise failure
-    return definition_of(described.topics[0], described.moving)
+    return definition_of(described.topics[0])
 
 
 class CloneFrom(NamedTuple):
-    """Look up the definition of the source first: in another cluster, or in this one, where a move under way would make
-    its replication factor look larger than it is."""
+    """Look up the definition of the source first, in this cluster or in another."""
 
     clone: CloneTopic
     elsewhere: ClusterTarget | None = None
@@ -106,6 +106,8 @@ class CloneTopic(NamedTuple):
             f"this setting {_NOT_COPIED[name]}"
             for name in left
         )
+        if definition.unequal_replicas and self.replication_factor is None:
+            notes += (f"{definition.unequal_replicas}; without --replication-factor, the clone gets the lowest count",)
         warnings = (*plan.warnings, *notes) if plan.steps else plan.warnings
         return plan._replace(title=f"clone topic {self.source} as {self.target}", warnings=warnings)
 

@@ -13,8 +13,7 @@ from logctl.admin.listings.units import count_text, rate_text, size_text
 from logctl.admin.topics.usage_listing import TopicUsage, usage_lines
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.snapshot import Partition, Topic
-    from logctl.admin.topics.partitions import Moves
+    from logctl.admin.changes.snapshot import Moves, Partition, Topic
     from logctl.admin.topics.sizes import TopicSize
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.routing import PartitionReassignment
@@ -32,7 +31,7 @@ class ListedTopic(WithUsage):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     partitions: int
-    replication_factor: Annotated[int, "replica count of the first partition, excluding replicas being added"]
+    replication_factor: Annotated[int, "lowest replica count of the partitions, once running reassignments have ended"]
     internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
 
 
@@ -53,7 +52,7 @@ class DescribedTopic(WithUsage):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
-    replication_factor: Annotated[int, "replica count of the first partition, excluding replicas being added"]
+    replication_factor: Annotated[int, "lowest replica count of the partitions, once running reassignments have ended"]
     partition_count: Annotated[int, "number of partitions in the topic, including partitions that a filter hides"]
     configs: Annotated[dict[str, str], "the topic's configuration overrides"]
     partitions: list[DescribedPartition]
@@ -188,17 +187,15 @@ BY_BROKER: Final = (
 
 
 def listed_topics(topics: Iterable[Topic], moving: Moves | None) -> Iterator[ListedTopic]:
-    from logctl.admin.topics.partitions import replication_factor
-
-    return (_listed(topic, replication_factor(topic, moving)) for topic in topics)
+    return (_listed(topic.with_moves(moving)) for topic in topics)
 
 
-def _listed(topic: Topic, replication_factor: int) -> ListedTopic:
+def _listed(topic: Topic) -> ListedTopic:
     return {
         "name": topic.name,
         "id": topic.id_text,
         "partitions": len(topic.partitions),
-        "replication_factor": replication_factor,
+        "replication_factor": topic.replication_factor,
         "internal": topic.internal,
     }
 
@@ -219,7 +216,7 @@ def with_faults(topic: Topic, selected: FoundTopics, faults: set[str]) -> Topic:
 
 
 def described(topic: Topic, whole: Topic, selected: FoundTopics) -> DescribedTopic:
-    from logctl.admin.topics.partitions import STILL, replication_factor
+    from logctl.admin.topics.partitions import STILL
 
     moving = selected.moving
     rows = [
@@ -230,7 +227,7 @@ def described(topic: Topic, whole: Topic, selected: FoundTopics) -> DescribedTop
         "name": topic.name,
         "id": topic.id_text,
         "internal": topic.internal,
-        "replication_factor": replication_factor(whole, moving),
+        "replication_factor": whole.replication_factor,
         "partition_count": len(whole.partitions),
         "configs": topic.configs or {},
         "partitions": rows,

@@ -11,51 +11,15 @@ letter: there the setting is taken as it is.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
+from logctl.admin.changes.snapshot import Partition
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, PartitionReassignment
-from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.client.routing import PartitionReassignment
+from logctl.common.errors import OperationFailed, UsageError
 
 STILL: Final = PartitionReassignment()
-
-Moves = Mapping[TopicPartition, PartitionReassignment]
-"""The partitions that are moving."""
-_MOVES_TIMEOUT_S: Final = 2.0
-
-
-def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, PartitionReassignment] | None:
-    """Return every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or
-    not to this client."""
-    from logctl.client.admin.partitions import under_way
-
-    if not cluster.offers("ListPartitionReassignments"):
-        return None
-    try:
-        return under_way(cluster, None, deadline)
-    except (NotOffered, AccessDenied):
-        return None
-
-
-def may_be_moving(partitions: Iterable[Partition]) -> bool:
-    """Return whether any partition may be under reassignment. A reassignment ends when the partition's replicas are in
-    sync, so only other partitions need the controller."""
-    return any(len(partition.isr) < len(partition.replicas) for partition in partitions)
-
-
-def moves_if_lagging(cluster: Cluster, partitions: Iterable[Partition], deadline: Deadline) -> Moves | None:
-    """Return the running reassignments, or None if the controller does not answer soon. Nothing is sent if all replicas
-    are in sync."""
-    if not may_be_moving(partitions):
-        return {}
-    try:
-        return moves(cluster, deadline.at_most(min(_MOVES_TIMEOUT_S, deadline.left_s / 2)))
-    except (Unreachable, DeadlineExceeded, OperationFailed):
-        return None
 
 
 def settled_replicas(partition: Partition, move: PartitionReassignment = STILL) -> tuple[int, ...]:
@@ -63,14 +27,6 @@ def settled_replicas(partition: Partition, move: PartitionReassignment = STILL) 
     if not move.adding:
         return partition.replicas
     return tuple(broker for broker in partition.replicas if broker not in move.adding)
-
-
-def replication_factor(topic: Topic, moving: Moves | None) -> int:
-    """Count the replicas of the first partition, without those that a reassignment is adding."""
-    if not topic.partitions:
-        return 0
-    first = topic.partitions[0]
-    return len(settled_replicas(first, (moving or {}).get((topic.name, first.number), STILL)))
 
 
 # -- faults ----------------------------------------------------------------------------------------------------------

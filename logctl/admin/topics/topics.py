@@ -13,9 +13,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe_topics, topic_from
+from logctl.admin.changes.snapshot import (
+    Moves,
+    Snapshot,
+    SnapshotRequest,
+    Topic,
+    may_be_moving,
+    moves,
+    observe_topics,
+    topic_from,
+)
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal, unknown_topics
 from logctl.client.routing import Cluster
@@ -30,9 +39,6 @@ from logctl.common.patterns import (
     regex_hint,
     unmatched_regex,
 )
-
-if TYPE_CHECKING:
-    from logctl.admin.topics.partitions import Moves
 
 _COMMA: Final = re.compile(r",(?![^{]*\})")  # not that of a repetition: a{1,3}
 _TOPICS_PER_PAGE: Final = 400
@@ -171,8 +177,6 @@ def pages(
     cluster: Cluster, selection: TopicSelection, deadline: Deadline, *, settings: bool = True
 ) -> Iterator[FoundTopics]:
     """Yield the result of `describe_topics` in pages; there is at least one page."""
-    from logctl.admin.topics.partitions import may_be_moving
-
     selection.check()
     chooses = selection.names or selection.regex is not None or selection.topic_id is not None
     if chooses or not _describes_all(cluster, deadline):
@@ -190,13 +194,12 @@ def pages(
         min_isr: dict[str, int] = {}
         if settings:
             topics, min_isr = _with_settings(cluster, topics, failures, deadline)
+        topics = [topic.with_moves(moving) for topic in topics]
         yield FoundTopics(topics, failures, listed.cluster_id, moving, min_isr, frozenset(cluster.brokers))
         failures = {}
 
 
 def _moves(cluster: Cluster, failures: dict[str, LogctlError], deadline: Deadline) -> Moves | None:
-    from logctl.admin.topics.partitions import moves
-
     try:
         return moves(cluster, deadline.at_most(deadline.left_s / 2))
     except (Unreachable, DeadlineExceeded) as silent:

@@ -277,12 +277,11 @@ def _checked_id(text: str) -> str:
 
 
 def _topic_line(topic: Topic, found: FoundTopics) -> str:
-    from logctl.admin.topics.partitions import replication_factor
 
     settings = ",".join(f"{name}={value}" for name, value in (topic.configs or {}).items())
     return (
         f"Topic: {topic.name}\tTopicId: {topic.id_text}\tPartitionCount: {len(topic.partitions)}\t"
-        f"ReplicationFactor: {replication_factor(topic, found.moving)}\tConfigs: {settings}"
+        f"ReplicationFactor: {_first_replica_count(topic, found)}\tConfigs: {settings}"
     )
 
 
@@ -316,3 +315,11 @@ _CALLS: Final = {
     "delete": "listTopics",
 }  # fmt: skip
 _RUN: Final = {"create": _create, "list": _list, "alter": _alter, "describe": _describe, "delete": _delete}
+
+
+def _first_replica_count(topic: Topic, described: FoundTopics) -> int:
+    """Return what kafka-topics prints as the replication factor: the replicas of partition 0 before its move."""
+    from logctl.admin.topics.partitions import STILL, settled_replicas
+
+    move = (described.moving or {}).get((topic.name, 0), STILL)
+    return len(settled_replicas(topic.partitions[0], move)) if topic.partitions else 0

@@ -85,7 +85,7 @@ class _Partitions:
 
     def _with_circumstances(self, session: Session, found: FoundTopics) -> FoundTopics:
         """The topics with what decides on their faults."""
-        from logctl.admin.topics.partitions import moves
+        from logctl.admin.changes.snapshot import moves
         from logctl.admin.topics.topics import min_isr_of
 
         cluster, deadline = session.cluster, session.deadline

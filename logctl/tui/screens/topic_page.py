@@ -57,7 +57,7 @@ def summary_source(topic: str) -> PolledSource:
 
 
 def _read_summary(topic: str, session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.partitions import moves_if_lagging, replication_factor
+    from logctl.admin.changes.snapshot import moves_if_lagging
     from logctl.admin.topics.topics import TopicSelection, list_topics
     from logctl.client.admin.log_dirs import leader_sizes
 
@@ -71,7 +71,7 @@ def _read_summary(topic: str, session: Session, visible: Sequence[str]) -> ReadI
     shape = {
         "topic_id": cluster.topic_ids.get(topic, b"").hex() or None,
         "partitions": len(described.partitions),
-        "replication_factor": replication_factor(described, moving),
+        "replication_factor": described.with_moves(moving).replication_factor,
         "is_moving": any(name == topic for name, _ in moving or ()),
         "leader_size_bytes": sum(sizes.values()) if len(sizes) == len(described.partitions) else None,
     }

@@ -229,7 +229,7 @@ class _TopicPlanner:
             elif present is not None:
                 topic.target_id, topic.target_partitions = metadata.topic_id, len(metadata.partitions)
                 topic.target_settings = present
-                topic.replication_factor = len(metadata.partitions[0].replica_nodes)
+                topic.replication_factor = min(len(partition.replica_nodes) for partition in metadata.partitions)
             elif metadata.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 self._check_deleted(topic)
             elif metadata.error_code == errors.TOPIC_AUTHORIZATION_FAILED:

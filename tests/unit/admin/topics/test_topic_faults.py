@@ -5,15 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.topics.partitions import (
-    FILTERS,
-    STILL,
-    ObservedPartition,
-    faults,
-    parse_place,
-    parse_places,
-    replication_factor,
-)
+from logctl.admin.topics.partitions import FILTERS, STILL, ObservedPartition, faults, parse_place, parse_places
 from logctl.client.routing import PartitionReassignment
 from logctl.common.errors import UsageError
 
@@ -81,9 +73,26 @@ def test_faults_are_reported(story: str, partition: ObservedPartition, wrong: li
 
 def test_replicas_that_are_only_coming_do_not_count() -> None:
     topic = Topic("a", bytes(16), False, (Partition(0, 1, 0, (1, 2, 3), (1, 2), ()),))
-    assert replication_factor(topic, None) == 3
-    assert replication_factor(topic, {("a", 0): PartitionReassignment((3,), (1,))}) == 2
-    assert replication_factor(topic._replace(partitions=()), {}) == 0
+    assert topic.replication_factor == 3
+    assert topic.with_moves({("a", 0): PartitionReassignment((3,), (1,))}).replication_factor == 2
+    assert topic._replace(partitions=()).replication_factor == 0
+
+
+@pytest.mark.parametrize(
+    ("replicas", "isr", "move", "counts"),
+    [
+        ((1,), (1,), None, (1, 2)),
+        ((1, 2, 3), (1, 2, 3), None, (2, 3)),
+        ((1, 2, 3, 4), (3, 4), PartitionReassignment((1, 2), (3, 4)), (2, 2)),
+        ((1, 2, 3, 4), (3, 4), None, (2, 2)),
+        ((1, 2, 3), (1, 2), PartitionReassignment((3,), ()), (2, 3)),
+        ((1, 2, 3), (2, 3), PartitionReassignment((1,), (2, 3)), (1, 2)),
+    ],
+)
+def test_replicas_are_counted_in_all_partitions_by_the_target_of_a_move(replicas, isr, move, counts) -> None:
+    partitions = Partition(0, isr[0], 0, replicas, isr, ()), Partition(1, 1, 0, (1, 2), (1, 2), ())
+    topic = Topic("a", b"", False, partitions).with_moves(move and {("a", 0): move})
+    assert (topic.replication_factor, topic.most_replicas) == counts
 
 
 def test_partitions_are_named_by_topic_and_number() -> None:
