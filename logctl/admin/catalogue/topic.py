@@ -165,9 +165,9 @@ def list_(
 
 
 def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None, watch_s: float) -> View:
-    from logctl.admin.groups.idle_topics import idle_topics
-    from logctl.admin.groups.topic_usage import topic_usage
     from logctl.admin.listings.units import duration_text
+    from logctl.admin.usage.idle_topics import idle_topics
+    from logctl.admin.usage.topic_usage import topic_usage
     from logctl.admin.wording import listed
 
     usage, failures = topic_usage(session.cluster, found.topics, session.deadline)
@@ -296,7 +296,7 @@ def _descriptions(
         """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
         if not (usage or (usage is None and not faults and page is first and len(first.topics) <= _FEW_TOPICS)):
             return {}
-        from logctl.admin.groups.topic_usage import topic_usage
+        from logctl.admin.usage.topic_usage import topic_usage
 
         deadline = session.deadline if usage else session.deadline.at_most(_USAGE_TIMEOUT_S)
         by_topic, missing = topic_usage(session.cluster, page.topics, deadline)

@@ -58,7 +58,7 @@ class _Readers:
 
     def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
         if visible and time.monotonic() >= self._due_s:
-            from logctl.admin.groups.topic_readers import topic_readers
+            from logctl.admin.usage.topic_readers import topic_readers
 
             began_s = time.monotonic()
             by_topic, failures = topic_readers(session.cluster, session.deadline)

@@ -127,13 +127,13 @@ def test_a_write_with_an_old_timestamp_is_seen_while_the_topic_is_watched(logctl
         write_old_records(bootstrap, name, "a", 40 * DAY_MS)
         return offsets
 
-    monkeypatch.setattr("logctl.admin.groups.idle_topics.edges", edges_then_write)
+    monkeypatch.setattr("logctl.admin.usage.idle_topics.edges", edges_then_write)
     assert idle(logctl, name, "30d")["topics"] == []
 
 
 def test_lag_by_topic_names_the_groups_that_the_user_cannot_see(logctl, topic, monkeypatch):
     assert "may not describe" not in logctl("group", "lag", "--topic", topic).err
     refusal = SimpleNamespace(failures={"probe": AccessDenied("denied")})
-    monkeypatch.setattr("logctl.admin.groups.topic_usage.cluster_operations", lambda *_: 0)
-    monkeypatch.setattr("logctl.admin.groups.topic_usage.describe", lambda *_: refusal)
+    monkeypatch.setattr("logctl.admin.groups.hidden.cluster_operations", lambda *_: 0)
+    monkeypatch.setattr("logctl.admin.groups.hidden.describe", lambda *_: refusal)
     assert "may not describe" in logctl("group", "lag", "--topic", topic).err

@@ -95,7 +95,7 @@ def _missing_ages(uncertain: Sequence[LaggingGroup], limits: Alerts) -> dict[str
 def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
     """Raises for a topic that does not exist or may not be described, which would seem to have no readers. For the same
     reason, says when groups are hidden from the user."""
-    from logctl.admin.groups.topic_usage import hidden_groups
+    from logctl.admin.groups.hidden import hidden_groups
     from logctl.admin.topics.topics import TopicSelection, list_topics
     from logctl.common.patterns import is_pattern
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import uuid
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
@@ -10,21 +9,18 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.hidden import hidden_groups
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.records.last_write import last_writes
 from logctl.admin.topics.figures import FigureMeter, TopicFigures
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import ReadingGroup, TopicUsage
-from logctl.client.admin.cluster import cluster_operations
 from logctl.client.admin.group_kinds import topics_read
-from logctl.client.admin.groups import describe
-from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import LogctlError
 
-_DESCRIBE_BIT: Final = 1 << 8
 _COMMITS_TIMEOUT_S: Final = 2.0
 _NAMED_AT_MOST: Final = 100
 """The sizes of more topics are requested without their names."""
@@ -119,17 +115,3 @@ def _is_at_end(entry: PartitionLag) -> bool:
     """Return whether the group has read the whole partition. The stored start offset of a share group may lie before
     records that are finished."""
     return entry.lag == 0 and (entry.is_shared or entry.committed == entry.end) and not entry.held_back
-
-
-def hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
-    """Return a failure if the user may not describe all groups. Without `describe` on the cluster, brokers silently
-    list only the groups that the user may describe. A name that no ACL can have in mind shows whether that is every
-    group."""
-    with suppress(LogctlError):
-        if cluster_operations(cluster, deadline) & _DESCRIBE_BIT:
-            return {}
-    failures = describe(Coordinators(cluster), {uuid.uuid4().hex: None}, deadline).failures.values()
-    if not any(isinstance(error, AccessDenied) for error in failures):
-        return {}
-    message = "groups that this user may not describe may also read the topics"
-    return {"groups": AccessDenied(message, "give the user `describe` on all groups")}
