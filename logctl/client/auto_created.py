@@ -18,7 +18,7 @@ _PATIENCE_WITHOUT_A_WORD_S: Final = 2.0
 def request_creation(cluster: Cluster, topic: str, deadline: Deadline) -> Any | None:
     """The wire's metadata of a topic that did not exist and that the cluster has now created; None where it does
     not."""
-    enabled = _is_enabled(cluster, deadline)
+    enabled = creates_topics(cluster, deadline)
     if enabled is False:
         return None
     patience = deadline.at_most(_PATIENCE_S if enabled else _PATIENCE_WITHOUT_A_WORD_S)
@@ -34,8 +34,8 @@ def request_creation(cluster: Cluster, topic: str, deadline: Deadline) -> Any | 
     return None
 
 
-def _is_enabled(cluster: Cluster, deadline: Deadline) -> bool | None:
-    """The value of the setting on one of the brokers; None if it is not reported."""
+def creates_topics(cluster: Cluster, deadline: Deadline) -> bool | None:
+    """Return auto.create.topics.enable of one broker, or None if the setting is not reported."""
     from logctl.client.admin.configs import Entity, describe_settings
 
     if not cluster.brokers:

@@ -417,7 +417,7 @@ class _Run:
         if resource in self._seen or (resource.name not in now.failures and agrees(seen, change.after, now.types)):
             return Verified(change, seen, self._sentences.get(resource, ""))
         if is_replaced(change, seen):
-            return Verified(change, None, f"deleted {resource}; another client has since created a topic of this name")
+            return Verified(change, None)
         return None
 
     def _look(self, expected: Sequence[Change]) -> Snapshot:

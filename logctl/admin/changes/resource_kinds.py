@@ -17,8 +17,10 @@ _KAFKA: Final = (
         "topic",
         "logctl.admin.topics.changes",
         shown_by="topic describe",
+        check_aim="logctl.admin.topics.recreation:check_deleted_topics",
         consequences=_assessors(
             "service_topics:of_service_topics",
+            "service_topics:of_application_topics",
             "dead_letters:of_dead_letters",
             "deletions:of_deleted_topics",
             "retention:of_retention",
@@ -68,7 +70,9 @@ _KAFKA: Final = (
         "logctl.admin.topics.delete_records",
         "observe_logs",
         shown_by="partition list",
-        consequences=_assessors("service_topics:of_service_topics", "deletions:of_trimmed_logs"),
+        consequences=_assessors(
+            "service_topics:of_service_topics", "service_topics:of_application_topics", "deletions:of_trimmed_logs"
+        ),
     ),
     ResourceKind(
         "group",

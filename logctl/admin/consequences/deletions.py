@@ -1,4 +1,4 @@
-"""The records that deleting or trimming topics destroys, and the groups that have not read them."""
+"""The records that deleting or trimming topics destroys, and the clients that still use those topics."""
 
 from __future__ import annotations
 
@@ -6,18 +6,22 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, Severity, note
+from logctl.admin.changes.consequence import Consequence, Severity, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions, reason_of
 from logctl.admin.consequences.retention import remote_only_text
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.units import size_text
+from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.streams.applications import ApplicationTopic, application_topics
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import memberless_text
+from logctl.admin.usage.topic_writers import recent_writes
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.auto_created import creates_topics
+from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import LogctlError
 
@@ -25,26 +29,44 @@ _TOPICS_SHOWN: Final = 20
 _READERS_SHOWN: Final = 5
 _COMMITS_TIMEOUT_S: Final = 2.0
 _RECENT_COMMIT_MS: Final = 300_000
+_WRITER_EFFECTS: Final = {
+    True: "will create the topic again with default settings (auto.create.topics.enable)",
+    False: "will fail",
+    None: "will fail, or create the topic again if the brokers have auto.create.topics.enable",
+}
 
 _Spans = dict[TopicPartition, tuple[int, int]]
 
 
 def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the contents and the readers of each deleted topic; of very many topics, those with readers first."""
+    """Yield the contents and the users of each deleted topic; of very many topics, those with readers first."""
     topics = [str(step.arguments["name"]) for step in plan.steps if step.action == "topic.delete"]
     if not topics:
         return
     positions = GroupPositions(session, set(topics))
-    topics.sort(key=lambda topic: not positions.members_by_group(topic))
+    resets_application = any(step.action.startswith("group.") for step in plan.steps)
+    owners = {} if resets_application else application_topics(session.cluster, topics, session.deadline)
+    topics.sort(key=lambda topic: (topic not in owners, not positions.members_by_group(topic)))
     shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
     sizes, spans = _sizes(session, shown), _held(session, shown)
     commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
     for topic in shown:
-        yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions, commits_ms)
+        yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions, commits_ms, owners.get(topic))
     if rest:
         read = [topic for topic in rest if positions.members_by_group(topic)]
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
         yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
+    yield from _writers(session, {place: span for of_topic in spans.values() for place, span in of_topic.items()})
+
+
+def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:
+    """Yield a warning for each topic that was written in the last minute."""
+    written = recent_writes(session.cluster, spans, session.deadline)
+    auto_create = creates_topics(session.cluster, session.deadline) if written else None
+    for topic, writes in sorted(written.items()):
+        age = duration_text(max(1000, now_ms() - writes.last_ms))
+        message = f"topic {topic} was written {age} ago; a producer that still runs {_WRITER_EFFECTS[auto_create]}"
+        yield warning("topic-written", message, topic=topic, auto_create=auto_create, **writes._asdict())
 
 
 def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -81,6 +103,7 @@ def _deleted_topic(
     spans: _Spans | None,
     positions: GroupPositions,
     commits_ms: Mapping[tuple[str, str], int],
+    owner: ApplicationTopic | None,
 ) -> Consequence:
     records = None if spans is None else sum(end - first for first, end in spans.values())
     unread = positions.unread(spans or {}).by_group
@@ -95,14 +118,17 @@ def _deleted_topic(
         read_by = f"read by {listed(readers, _READERS_SHOWN)}"
     elif positions.doubt:
         read_by = f"the groups that read it are unknown ({positions.doubt})"
+    if owner is not None:
+        read_by = f"{read_by}; " * bool(readers) + f"the topic {owner.text}"
     recent_ms = time.time() * 1000 - _RECENT_COMMIT_MS
     is_read = any(running or commits_ms.get((group, topic), 0) >= recent_ms for group, running in members.items())
     count = f", up to {counted(records, 'record')}" if records else ""
     return Consequence(
         "topic-deleted",
-        Severity.WARNING if unread or is_read or (records and positions.doubt) else Severity.NOTE,
+        Severity.WARNING if owner or unread or is_read or (records and positions.doubt) else Severity.NOTE,
         f"topic {topic} {size}{count}; {read_by}",
-        {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, "unread": unread},
+        {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, "unread": unread}
+        | ({"application": owner.application} if owner else {}),
     )
 
 

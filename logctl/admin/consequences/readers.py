@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
-from logctl.admin.groups.streams_status import topology_topics
+from logctl.admin.usage.topic_readers import members_by_topic
 from logctl.admin.wording import counted, listed
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import AccessDenied, LogctlError
@@ -45,15 +45,8 @@ class GroupPositions:
         return self._partitions.get(topic, {})
 
     def members_by_group(self, topic: str) -> dict[str, int]:
-        """Return the groups that use the topic, with the number of their members that do. A streams group with members
-        uses all topics of its topology, also changelogs, and while it has no tasks."""
-        assigned = {
-            group: len({member.member_id for entry in partitions for member in entry.members})
-            for group, partitions in self.of_topic(topic).items()
-        }
-        return self._topologies.get(topic, {}) | {
-            group: count or self._topologies.get(topic, {}).get(group, 0) for group, count in assigned.items()
-        }
+        """Return the groups that use the topic, with the number of their members that do."""
+        return self._members.get(topic, {})
 
     @property
     def doubt(self) -> str:
@@ -91,11 +84,11 @@ class GroupPositions:
         return by_topic
 
     @cached_property
-    def _topologies(self) -> dict[str, dict[str, int]]:
+    def _members(self) -> dict[str, dict[str, int]]:
         by_topic: dict[str, dict[str, int]] = {}
-        for group in (lag.group for lag in self._read[0]):
-            for topic in topology_topics(group):
-                by_topic.setdefault(topic, {})[group.name] = len(group.members)
+        for lag in self._read[0]:
+            for topic, members in members_by_topic(lag.group, (entry.topic for entry in lag.partitions)).items():
+                by_topic.setdefault(topic, {})[lag.group.name] = members
         return by_topic
 
 

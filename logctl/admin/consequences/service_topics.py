@@ -1,4 +1,4 @@
-"""The harm that a plan does to the topics that hold the state of a service or of tiered storage."""
+"""The harm that a plan does to the topics that hold the state of a service, an application or tiered storage."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
+from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.topics.streams_ownership import CHANGELOG
 from logctl.tier.names import METADATA_TOPIC
 
 _POLICY: Final = "cleanup.policy"
@@ -23,6 +25,22 @@ def of_service_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
             verb = "holds" if held[topic].is_certain else "may hold"
             message = f"topic {topic} {verb} {content.text}: {effect.format(**content._asdict())}"
             yield warning("service-state", message, topic=topic, role=content.role)
+
+
+def of_application_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield a warning for each internal topic of a Kafka Streams application that is trimmed or gets partitions. A
+    deletion names the application in `of_deleted_topics`."""
+    grown = {step.arguments["name"] for step in plan.steps if step.action == "topic.add_partitions"}
+    trimmed = {topic for step in plan.steps if step.action == "log.trim" for topic, *_ in step.arguments["cuts"]}
+    for topic, owner in sorted(application_topics(session.cluster, grown | trimmed, session.deadline).items()):
+        if topic in grown or owner.role == CHANGELOG:
+            harm = (
+                "needs the partition count of its topology"
+                if topic in grown
+                else "restores its state from these records"
+            )
+            message = f"topic {topic} {owner.text}; the application {harm}"
+            yield warning("application-state", message, topic=topic, application=owner.application)
 
 
 def _harms(plan: Plan) -> Iterator[tuple[str, str]]:

@@ -45,7 +45,9 @@ def last_writes(
             held[topic] = filled
         else:
             writes[topic] = LastWrite(doubt="all records were deleted" if any(end for _, end in spans) else "")
-    times_ms, failures = _newest(cluster, {at: span for spans in held.values() for at, span in spans.items()}, deadline)
+    times_ms, failures = newest_timestamps(
+        cluster, {at: span for spans in held.values() for at, span in spans.items()}, deadline
+    )
     now_ms = int(time.time() * 1000)
     for topic, partitions in held.items():
         newest_ms = [times_ms.get(partition, -1) for partition in partitions]
@@ -62,10 +64,11 @@ def last_writes(
     return writes
 
 
-def _newest(
+def newest_timestamps(
     cluster: Cluster, spans: Mapping[TopicPartition, tuple[int, int]], deadline: Deadline
 ) -> tuple[dict[TopicPartition, int], dict[TopicPartition, LogctlError]]:
-    """Before Apache Kafka 3.0 no request returns the newest timestamp, and the last records are read instead."""
+    """Return the newest timestamp of each partition, and the failures. Before Apache Kafka 3.0 no request returns that
+    timestamp, and the last records are read instead."""
     if not spans:
         return {}, {}
     if default_when(cluster, deadline) == MAX_TIMESTAMP:

@@ -11,6 +11,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.admin.state.files import SECTIONS, Declared, DeclaredTopic, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
+from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.common.errors import UsageError
 
@@ -81,4 +82,8 @@ def _undeclared_service_topics(session: Session, declared: Declared) -> dict[str
     names = {item.wanted.name for item in declared.items if isinstance(item.wanted, DeclaredTopic)}
     topics = {topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not topic.is_internal}
     undeclared = [topic for topic in topics - names if declared.claimants("topics", topic)]
-    return protected_topics(session.cluster, undeclared, session.deadline)
+    of_applications = {
+        topic: ServiceTopic(None, f"the topic {owner.text}", is_certain=False)
+        for topic, owner in application_topics(session.cluster, undeclared, session.deadline).items()
+    }
+    return protected_topics(session.cluster, undeclared, session.deadline) | of_applications

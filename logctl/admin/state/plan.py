@@ -9,7 +9,7 @@ cannot be brought about this way at all. Nothing is planned when anything is ref
 Taking away happens with `delete` alone, and only of what lies in the scope of exactly one owner. Without it, undeclared
 things are reported as a warning. Inside a declared topic, quota or user, settings, limits and mechanisms that are not
 declared count as undeclared things too. Internal topics are ignored, and so are the undeclared topics of
-services, unless a scope has their names.
+services and of Kafka Streams applications, unless a scope has their names.
 
 Order: users, topics, settings, ACLs, quotas and the services' sections come first; then everything that takes away, in
 reverse. A gap in access during the change is thereby avoided where the files themselves leave none.

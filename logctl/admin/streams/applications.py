@@ -93,6 +93,45 @@ def find_applications(cluster: Cluster, names: Sequence[str], deadline: Deadline
     return FoundApplications(applications, failures, partitions)
 
 
+class ApplicationTopic(NamedTuple):
+    """An internal topic of an application whose group has `members`; None if the group could not be described."""
+
+    application: str
+    role: str
+    members: int | None
+
+    @property
+    def text(self) -> str:
+        """Return the part of a sentence that follows the topic's name."""
+        if self.members is None:
+            return f"may be a Kafka Streams {self.role} topic, but group {self.application} could not be described"
+        state = "running" if self.members else "stopped"
+        return f"is a {self.role} topic of the {state} Kafka Streams application {self.application}"
+
+
+def application_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, ApplicationTopic]:
+    """Return those of the topics that are internal topics of applications that still have a group. Sends no request
+    unless a topic is named like an internal topic."""
+    ids_of = {topic: ids for topic in topics if (ids := possible_ids(topic))}
+    if not ids_of:
+        return {}
+    groups = _Groups(cluster, deadline)
+    groups.read({name for ids in ids_of.values() for name in ids})
+    owners = _owners(cluster, groups, groups.found, ids_of, ids_of, deadline) if groups.found else {}
+    internal = {
+        topic: ApplicationTopic(name, role_of(topic) or "", None)
+        for topic, ids in ids_of.items()
+        for name in reversed(ids)
+        if name in groups.failures
+    }
+    for name, group in groups.found.items():
+        application = _application(name, groups, owners.get(name, {}))
+        if application is not None and _is_recognised(application, groups):
+            for topic in application.internal.keys() & ids_of.keys():
+                internal[topic] = ApplicationTopic(name, role_in(application, topic), len(group.members))
+    return internal
+
+
 class _Groups:
     """The groups that were asked for so far, with their committed offsets."""
 

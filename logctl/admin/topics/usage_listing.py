@@ -33,6 +33,7 @@ class TopicUsage(TypedDict):
     retention_bytes: Annotated[int | None, "-1: no limit; null: unknown"]
     readers: Annotated[list[ReadingGroup], "the groups with an offset or an assignment in the topic"]
     readers_complete: Annotated[bool, "whether all groups could be checked"]
+    application: Annotated[str | None, "the Kafka Streams application whose internal topic this is; null: none"]
 
 
 def last_write_text(usage: Mapping[str, Any]) -> str:
@@ -59,6 +60,8 @@ def _retention_text(usage: Mapping[str, Any]) -> str | None:
 
 def _reader_names(usage: Mapping[str, Any]) -> str:
     names = listed(reader["group"] + ("" if reader["running"] else " (no members)") for reader in usage["readers"])
+    if not names and usage.get("application"):
+        names = f"{usage['application']} (Kafka Streams)"
     if usage["readers_complete"]:
         return names or "none"
     return f"{names}, maybe more" if names else "unknown"
@@ -95,6 +98,8 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
     lines = [", ".join(figures), *map(_reader_line, readers[:_READERS_SHOWN])]
     if len(readers) > _READERS_SHOWN:
         lines.append(f"read by {counted(len(readers) - _READERS_SHOWN, 'more group')}: see `logctl group lag --topic`")
+    if usage.get("application"):
+        lines.append(f"internal topic of the Kafka Streams application {usage['application']}")
     if not usage["readers_complete"]:
         lines.append("groups that could not be checked may also read the topic")
     return lines if lines[1:] else [*lines, "read by no group"]

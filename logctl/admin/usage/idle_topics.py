@@ -31,7 +31,8 @@ def idle_topics(
     session: Session, topics: Sequence[Topic], usage: Mapping[str, TopicUsage], span_s: float, watch_s: float
 ) -> IdleTopics:
     """Return the topics without a write or a commit in the last `span_s`, without a running reader, and without growth
-    in the next `watch_s`. Brokers and services read their own topics outside of groups, so those are never idle."""
+    in the next `watch_s`. Brokers, services and Kafka Streams applications read their own topics outside of groups, so
+    those are never idle."""
     now_ms = int(time.time() * 1000)
     since_ms = max(0, now_ms - int(span_s * 1000))
     quiet = [topic for topic in topics if not topic.internal and not _is_used(usage[topic.name], since_ms)]
@@ -53,7 +54,7 @@ def idle_topics(
 def _is_used(usage: TopicUsage, since_ms: int) -> bool:
     times_ms = [usage["last_write_ms"], *(reader["last_commit_ms"] for reader in usage["readers"])]
     is_recent = any(at_ms is not None and at_ms >= since_ms for at_ms in times_ms)
-    return is_recent or any(reader["running"] for reader in usage["readers"])
+    return is_recent or bool(usage["application"]) or any(reader["running"] for reader in usage["readers"])
 
 
 def idle_doubt(usage: TopicUsage, activity: GroupActivity, now_ms: int) -> str:

@@ -12,10 +12,12 @@ from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.hidden import hidden_groups
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.records.last_write import last_writes
+from logctl.admin.streams.applications import ApplicationTopic, application_topics
 from logctl.admin.topics.figures import FigureMeter, TopicFigures
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import ReadingGroup, TopicUsage
+from logctl.admin.usage.topic_readers import members_by_topic
 from logctl.client.admin.group_kinds import topics_read
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -46,19 +48,29 @@ def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -
     except LogctlError as error:
         failures["offsets"] = error
     readers, group_failures = _readers(cluster, topics, deadline.at_most(deadline.left_s / 2))
+    owners: dict[str, ApplicationTopic] = {}
+    try:
+        owners = application_topics(cluster, names, deadline.at_most(deadline.left_s / 2))
+    except LogctlError as error:
+        group_failures["applications"] = error
     sizes: dict[str, int | None] = {}
     with suppress(LogctlError):
         selection = TopicSelection(tuple(names) if len(names) <= _NAMED_AT_MOST else (), missing_ok=True)
         sized = topic_sizes(cluster, selection, deadline.at_most(deadline.left_s / 2)).topics
         sizes = {topic.name: topic.total_bytes for topic in sized}
     by_topic = {
-        name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), not group_failures) for name in names
+        name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), not group_failures, owners.get(name))
+        for name in names
     }
     return FoundUsage(by_topic, failures | group_failures)
 
 
 def _usage(
-    figures: TopicFigures | None, size_bytes: int | None, readers: list[ReadingGroup], are_readers_complete: bool
+    figures: TopicFigures | None,
+    size_bytes: int | None,
+    readers: list[ReadingGroup],
+    are_readers_complete: bool,
+    owner: ApplicationTopic | None,
 ) -> TopicUsage:
     figures = figures or TopicFigures("", None, None, None, None, None, last_write_doubt="no offsets were reported")
     return {
@@ -72,6 +84,7 @@ def _usage(
         "retention_bytes": figures.retention_bytes,
         "readers": sorted(readers, key=lambda reader: (not reader["running"], reader["group"])),
         "readers_complete": are_readers_complete,
+        "application": owner.application if owner and owner.members is not None else None,
     }
 
 
@@ -91,10 +104,10 @@ def _readers(
         partitions: dict[str, list[PartitionLag]] = {}
         for entry in lag.partitions:
             partitions.setdefault(entry.topic, []).append(entry)
-        subscribed = topics_read(lag.group)
+        subscribed, members_of = topics_read(lag.group), members_by_topic(lag.group, partitions)
         for topic, entries in partitions.items():
             is_running = bool(lag.group.members) and (subscribed is None or topic in subscribed)
-            members = len({member.member_id for entry in entries for member in entry.members})
+            members = members_of[topic]
             total = GroupLag(lag.group, tuple(entries)).total
             ended = sum(map(_is_at_end, entries))
             at_end = ended == counts.get(topic)
