@@ -24,7 +24,7 @@ from logctl.admin.changes.guard import Facts, GuardDecision, GuardVerdict, rule
 from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, observe
-from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
+from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import ResourceKind, load, service_commands
@@ -250,6 +250,7 @@ def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: It
     refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, source)
     refuse_other_services(plan, snapshot, source)
     left = remaining(plan, done, snapshot)
+    plan = plan._replace(warnings=(*plan.warnings, *vanished_warnings(plan, snapshot)))
     for number in left.steps:
         if secrets_missing(plan.steps[number].arguments):
             raise UsageError(

@@ -56,6 +56,7 @@ from logctl.admin.changes.state_check import (
     about,
     agrees,
     ended_meanwhile,
+    has_vanished,
     is_replaced,
     remaining,
     stale,
@@ -416,6 +417,8 @@ class _Run:
         seen = self._seen.get(resource) or state_of(now, resource)
         if resource in self._seen or (resource.name not in now.failures and agrees(seen, change.after, now.types)):
             return Verified(change, seen, self._sentences.get(resource, ""))
+        if resource.name not in now.failures and has_vanished(change, seen):
+            return Verified(change, None, f"skipped partition {resource.name.partition('@')[0]}: its topic was deleted")
         if is_replaced(change, seen):
             return Verified(change, None)
         return None

@@ -33,6 +33,7 @@ class ChangeState(Enum):
     BETWEEN = "partly as wanted"
     """Each field is either as it was or as wanted."""
     MOVED = "neither"
+    VANISHED = "deleted with its topic"
 
 
 class Remaining(NamedTuple):
@@ -87,7 +88,24 @@ def is_replaced(change: Change, seen: State) -> bool:
     return bool((change.before or {}).get("id", seen["id"]) != seen["id"])
 
 
+def has_vanished(change: Change, seen: State) -> bool:
+    """Return whether the change moves a partition whose topic has been deleted. The rest of its plan still applies."""
+    return seen is None and change.resource.kind in ("replicas", "replica-dir")
+
+
+def vanished_warnings(plan: Plan, snapshot: Snapshot) -> tuple[str, ...]:
+    """Return a warning for each deleted topic whose partitions the plan moves."""
+    vanished = (change.resource for change in plan.changes if has_vanished(change, state_of(snapshot, change.resource)))
+    return skipped_topics(resource.name.partition(":")[0] for resource in vanished)
+
+
+def skipped_topics(topics: Iterable[str]) -> tuple[str, ...]:
+    return tuple(f"topic {topic} was deleted, so its partitions are skipped" for topic in dict.fromkeys(topics))
+
+
 def standing_of(change: Change, seen: State, types: Types = MappingProxyType({})) -> ChangeState:
+    if has_vanished(change, seen):
+        return ChangeState.VANISHED
     done, as_before = agrees(seen, change.after, types), agrees(seen, change.before, types)
     if done and as_before:
         return ChangeState.EITHER

@@ -15,7 +15,15 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, refus
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.changes.state_check import ChangeState, about, refuse_other_cluster, stale, standings, state_of
+from logctl.admin.changes.state_check import (
+    ChangeState,
+    about,
+    refuse_other_cluster,
+    stale,
+    standings,
+    state_of,
+    vanished_warnings,
+)
 from logctl.admin.changes.tier_undo import without_lower_retention
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import concealed
@@ -62,6 +70,7 @@ class UndoPlan(NamedTuple):
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             wants=plan.wants,
         )
+        undo = undo._replace(warnings=(*undo.warnings, *vanished_warnings(plan, snapshot)))
         undo = with_range_warnings(undo, snapshot)
         return (
             without_lower_retention(undo, snapshot)
@@ -75,7 +84,8 @@ class UndoPlan(NamedTuple):
         states = standings(there, snapshot)
         self._refuse_made_again(there, snapshot)
         begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
-        return begun | {resource for resource, standing in states.items() if standing is not ChangeState.OPEN}
+        untouched = ChangeState.OPEN, ChangeState.VANISHED
+        return begun | {resource for resource, standing in states.items() if standing not in untouched}
 
     def _refuse_made_again(self, plan: Plan, snapshot: Snapshot) -> None:
         """Raise StalePlan if a resource has another id than when the plan was verified: the resource was created

@@ -44,8 +44,8 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
     moves: dict[TopicPartition, ReplicaMove] = {}
     for place, before, after in planned:
         partition = present.get(place)
-        if partition and held(place) not in changing and partition.settled == after:
-            continue  # an earlier run of the plan has moved the partition
+        if held(place) not in changing and (partition is None or partition.settled == after):
+            continue  # an earlier run of the plan has moved the partition, or its topic was deleted
         before = before or (partition.settled if partition else after)
         leader = partition.partition.leader if partition else None
         moves[place] = ReplicaMove(

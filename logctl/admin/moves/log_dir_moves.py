@@ -25,7 +25,7 @@ from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.owned_throttles import claim_of, throttled
-from logctl.admin.moves.reassignments import TargetReplicas
+from logctl.admin.moves.reassignments import TargetReplicas, deleted_partitions
 from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs, move_replicas
@@ -184,7 +184,8 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     for broker, places in by_broker.items():
         log_dirs = describe_log_dirs(session.cluster, session.deadline, [broker], by_topic(places)).found
         now, copies = _paths(log_dirs), _paths(log_dirs, future=True)
-        for place in places:
+        deleted = deleted_partitions(session.cluster, {*places} - now.keys(), session.deadline)
+        for place in {*places} - deleted:
             seen.states[_resource(place, broker).name] = {"path": now.get(place), IN_PROGRESS: place in copies}
     return seen
 
@@ -198,6 +199,8 @@ def move(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | 
 
 def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> RunningAction:
     refused = move_replicas(cluster, broker, wanted, deadline)
+    deleted = deleted_partitions(cluster, refused, deadline)
+    refused = {place: error for place, error in refused.items() if place not in deleted}
     yield from (ItemFailed(_resource(place, broker), error) for place, error in refused.items())
     yield from _wait(cluster, broker, {place: wanted[place] for place in wanted if place not in refused}, deadline)
     return {_resource(place, broker): refused.get(place) for place in wanted}
@@ -215,10 +218,11 @@ def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> G
             )
         try:
             found = describe_log_dirs(cluster, deadline, [broker], by_topic(wanted))
+            deleted = deleted_partitions(cluster, wanted.keys() - _paths(found.found).keys(), deadline)
         except (Unreachable, DeadlineExceeded):
             continue
         there = [one for log_dir, one in found.replicas() if wanted.get((one.topic, one.partition)) == log_dir.path]
-        done, copied = sum(not one.is_future for one in there), sum(one.size_bytes for one in there)
+        done, copied = len(deleted) + sum(not one.is_future for one in there), sum(one.size_bytes for one in there)
         total = sum(one.size_bytes for _, one in found.replicas() if not one.is_future)
         if (done, copied) != (last.done, last.done_bytes):
             deadline.renew()

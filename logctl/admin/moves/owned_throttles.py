@@ -38,6 +38,7 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 SET_THROTTLES: Final = "throttles.set"
 _OWN: Final = "rates"
 _PATIENCE_S: Final = 3.0
+_PROPAGATION_S: Final = 5.0
 Edits = Mapping[Entity, Mapping[str, Any]]
 
 
@@ -239,6 +240,9 @@ class WaveThrottle:
         self.brokers = [int(broker) for broker in self._rates_before]
         self.bytes_per_s = int(arguments["bytes_per_s"])
         self._added: dict[Entity, dict[str, list[str]]] = {}
+        self._rates_seen: dict[Entity, str | None] = {}
+        self._intact: set[Entity] = set()
+        self._propagation = Deadline(_PROPAGATION_S)
 
     def begin(self, deadline: Deadline) -> None:
         """A rate that was changed during an earlier wave holds on; one that another run has put back is set again."""
@@ -246,14 +250,38 @@ class WaveThrottle:
         rates = {name: values[RATES[0]] for (kind, name), values in now.items() if kind == "broker"}
         changed = {int(rate) for broker, rate in rates.items() if rate and rate != self._rates_before[broker]}
         self.set_rate(min(changed - {self.bytes_per_s}, default=self.bytes_per_s), deadline)
+        self._added = self._missing_entries(now)
+        self._edit_lists("append", deadline)
+        self._propagation.renew()
+
+    def lost_settings(self, deadline: Deadline) -> Edits:
+        """Return the edits that set the throttle again where it has been removed. Brokers show a change late, so a
+        setting counts as removed only after it was seen, or after a few seconds."""
+        now = throttle_settings(self._cluster, self.brokers, by_topic(move.place for move in self._copying), deadline)
+        edits: dict[Entity, dict[str, Any]] = {
+            topic: {name: {"append": entries} for name, entries in lists.items()}
+            for topic, lists in self._missing_entries(now).items()
+            if topic in now
+        }
+        for entity, values in now.items():
+            if entity.kind == "broker" and (unset := [name for name in RATES if values[name] is None]):
+                edits[entity] = dict.fromkeys(unset, str(self._rates_seen.get(entity, self.bytes_per_s)))
+            elif entity.kind == "broker":
+                self._rates_seen[entity] = values[RATES[0]]
+        self._intact |= now.keys() - edits.keys()
+        return {entity: edit for entity, edit in edits.items() if entity in self._intact or self._propagation.expired}
+
+    def _missing_entries(self, now: ThrottleSettings) -> dict[Entity, dict[str, list[str]]]:
+        """Return the wave's replicas that the settings do not name as throttled, by topic and setting."""
+        missing: dict[Entity, dict[str, list[str]]] = {}
         for move in self._copying:
             topic = Entity("topic", move.place[0])
             for setting, brokers in zip(REPLICAS, (move.before, move.adding), strict=True):
                 there = entries_of(now.get(topic, {}).get(setting) or "")
                 for entry in (f"{move.place[1]}:{broker}" for broker in brokers):
                     if "*" not in there and entry not in there:
-                        self._added.setdefault(topic, {}).setdefault(setting, []).append(entry)
-        self._edit_lists("append", deadline)
+                        missing.setdefault(topic, {}).setdefault(setting, []).append(entry)
+        return missing
 
     def set_rate(self, bytes_per_s: int, deadline: Deadline) -> None:
         running = [Entity("broker", str(broker)) for broker in self.brokers if broker in self._cluster.brokers]

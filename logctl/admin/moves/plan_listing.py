@@ -75,13 +75,18 @@ class ListedReassignmentPlan(TypedDict):
     moves: list[PlannedReplicas]
 
 
-def _worst_topic(plan: Mapping[str, Any], when: str) -> str:
-    topic = plan[f"worst_topic_{when}"]
+def _spread_text(topic: ListedUnevenTopic | None) -> str:
     if topic is None:
-        return f"{when} the reassignment: every topic is spread evenly over the brokers"
+        return "every topic is spread evenly over the brokers"
     gaps = f"{counted(topic['replica_gap'], 'replica')} and {counted(topic['leader_gap'], 'leader')}"
-    worst = f"the least evenly spread topic is {topic['name']}, for which brokers differ by up to {gaps}"
-    return f"{when} the reassignment: {worst}"
+    return f"brokers differ most in topic {topic['name']}, by {gaps}"
+
+
+def _spread_lines(plan: Mapping[str, Any]) -> list[str]:
+    before, after = plan["worst_topic_before"], plan["worst_topic_after"]
+    if before == after:
+        return [f"before and after: {_spread_text(after)}"]
+    return [f"before: {_spread_text(before)}", f"after: {_spread_text(after)}"]
 
 
 def _write_rates(plan: Mapping[str, Any]) -> list[str]:
@@ -95,7 +100,7 @@ def _write_rates(plan: Mapping[str, Any]) -> list[str]:
 
 def _balance_lines(plan: Mapping[str, Any]) -> list[str]:
     risks = (f"risk: {risk}" for risk in plan["risks"])
-    return [_worst_topic(plan, "before"), _worst_topic(plan, "after"), *_write_rates(plan), *risks]
+    return [*_spread_lines(plan), *_write_rates(plan), *risks]
 
 
 def _least(plan: Mapping[str, Any]) -> list[str]:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, Step, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.changes.state_check import skipped_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.facts import WRITE_RATES, facts_of
 from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
@@ -16,7 +17,7 @@ from logctl.admin.moves.leftovers import foreign_throttle_warnings
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.log_dir_moves import moves_in_file
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
-from logctl.admin.moves.reassignments import TargetReplicas, targets_in
+from logctl.admin.moves.reassignments import TargetReplicas, deleted_partitions, targets_in
 from logctl.admin.moves.report import assessed_risks, report_of
 from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule
 from logctl.client.positions import by_topic
@@ -127,5 +128,9 @@ class RollBack(NamedTuple):
                 f"{name} does not record the original replicas, which are needed to roll back the reassignment",
                 "to roll back a reassignment, give its id from `logctl reassign list`",
             )
+        deleted = deleted_partitions(session.cluster, [target.place for target in targets], session.deadline)
+        for sentence in skipped_topics(topic for topic, _ in sorted(deleted)):
+            session.front_end.warn(sentence)
+        targets = tuple(target for target in targets if target.place not in deleted)
         back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)
         return Reassign(None, self.limits, back, f"roll back {name}")

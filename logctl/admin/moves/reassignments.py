@@ -6,7 +6,7 @@ brokers that held it before the move until the move is over, and those of after 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
@@ -76,6 +76,12 @@ def partitions_now(
         {place: every[place] for place in wanted if place in every},
         {place_text(place): failures[place[0]] for place in wanted if place[0] in failures},
     )
+
+
+def deleted_partitions(cluster: Cluster, places: Collection[TopicPartition], deadline: Deadline) -> set[TopicPartition]:
+    """Return those of the partitions that no longer exist."""
+    existing, failures = partitions_now(cluster, places, deadline) if places else ({}, {})
+    return {place for place in places if place not in existing and place_text(place) not in failures}
 
 
 def observe_moves(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -15,15 +15,22 @@ from logctl.admin.moves.leftovers import (
     claims_in,
     foreign_throttle_warnings,
     open_claims,
+    plans_of,
     restoration,
 )
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import ALL_BROKERS, Entity
 from logctl.client.admin.partitions import under_way
+from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
 
 _TITLE = "remove the replication throttles"
+
+
+def was_cleared_since(cluster: Cluster, since: str) -> bool:
+    """Return whether the journal has a removal of throttles after this `entry_time`."""
+    return any(record.title == _TITLE and record.changed_at >= since for record in plans_of(cluster))
 
 
 class RemoveThrottles(NamedTuple):

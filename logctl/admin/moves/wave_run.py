@@ -23,7 +23,9 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
-from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction
+from logctl.admin.changes.journal import entry_time
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
@@ -31,11 +33,12 @@ from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.grid import copied_share
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
-from logctl.admin.moves.owned_throttles import WaveThrottle
+from logctl.admin.moves.owned_throttles import WaveThrottle, apply_edits
 from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, partitions_now, targets_in
+from logctl.admin.moves.throttle_changes import was_cleared_since
 from logctl.admin.topics.elections import elect
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
@@ -71,6 +74,9 @@ class _WaveRun:
         self._throttle: WaveThrottle | None = None
         self._calm: ClusterStrain | None = None
         self._adjusted_s = time.monotonic()
+        self._begun_at = entry_time()
+        self._is_cleared = False
+        self._reported: set[str] = set()
 
     def events(self) -> RunningAction:
         self._cancel_superseded()
@@ -140,6 +146,9 @@ class _WaveRun:
             backoff.pause(patience)
             self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
         self._open = {place for place, error in self._outcomes.items() if error is None}
+        for place, error in self._outcomes.items():
+            if error is not None and error.kafka_name == "UNKNOWN_TOPIC_OR_PARTITION":
+                self._outcomes[place] = None  # the verification reports the deleted topic
 
     def _wait(self) -> Iterator[Event]:
         monitor, backoff, total = MoveMonitor(), Backoff(), len(self._open)
@@ -159,9 +168,32 @@ class _WaveRun:
                 self._deadline.renew()
                 if seen.throttle_bytes_per_s:
                     self._deadline.extend(max(0.0, STUCK_AFTER_S - self._deadline.timeout_s))
+            yield from self._keep_throttle()
             self._adjust(seen)
             last = progress
             yield progress
+
+    def _keep_throttle(self) -> Iterator[Event]:
+        """Set the throttle again where another client has removed it, unless `reassign throttle clear` has."""
+        if self._throttle is None or self._is_cleared:
+            return
+        try:
+            lost = self._throttle.lost_settings(self._deadline.at_most(self._deadline.left_s / 3))
+        except LogctlError:
+            return  # the next round reads the settings again
+        self._is_cleared = bool(lost) and was_cleared_since(self._cluster, self._begun_at)
+        if not lost or self._is_cleared:
+            return
+        effect = "the throttle is set again" if self._open else "the last data was copied at full speed"
+        try:
+            apply_edits(self._cluster, lost if self._open else {}, self._deadline)
+        except LogctlError as error:
+            effect = f"setting the throttle again failed ({error.message})"
+        if effect not in self._reported:
+            self._reported.add(effect)
+            message = f"another client removed the replication throttle of {listed(lost)}; {effect}"
+            advice = "during a move, pause tools that revert settings, such as Strimzi's operators"
+            yield Remains(warning("throttle-lost", message, advice, resources=[*map(str, lost)]))
 
     def _no_progress(self, stuck: str) -> DeadlineExceeded:
         left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
