@@ -67,15 +67,20 @@ def trigger(
     *,
     partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER")] = (),
     wait: Annotated[bool, Argument("Wait until compaction has finished.")] = False,
+    close_segments: Annotated[
+        bool, Argument("Also compact the newest records of partitions that get no writes. logctl nodes always do.")
+    ] = False,
 ) -> Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
     A logctl node compacts on request. On other clusters, the command changes the topics'
     min.cleanable.dirty.ratio and segment.ms, waits for the log cleaner, and restores both settings; the active segment
-    is compacted only if new records arrive meanwhile. --timeout is the longest time without progress.
+    is compacted only if new records arrive meanwhile, or with --close-segments. That option commits an empty
+    transaction, whose marker takes one offset in each partition. --timeout is the longest time without progress.
 
-    The result gives the sizes before and after. The exit code is 1 if nothing was removed and either superseded
-    records remain, or min.compaction.lag.ms or an open transaction keeps records from being compacted.
+    A command that waits checks each partition, and names those in which superseded records remain, or in which
+    min.compaction.lag.ms or an open transaction holds records back. The exit code is then 4, or 1 if nothing was
+    removed.
     """
     from logctl.admin.topics.compaction import CompactNow
 
@@ -83,7 +88,7 @@ def trigger(
         numbers = tuple(int(one) for one in partition)
     except ValueError:
         raise UsageError(f"--partition {' '.join(partition)}: expected partition numbers") from None
-    return CompactNow(tuple(dict.fromkeys(topics)), numbers, wait)
+    return CompactNow(tuple(dict.fromkeys(topics)), numbers, wait, close_segments)
 
 
 @change(actions="config.change", example={"topics": ["prices"]}, restricted_by=("topics",))

@@ -160,7 +160,9 @@ _KAFKA: Final = (
         "compaction",
         "logctl.admin.topics.compaction",
         "observe_compaction",
-        consequences=_assessors("compaction:of_triggered_size", "compaction:of_compaction"),
+        consequences=_assessors(
+            "compaction:of_triggered_size", "compaction:of_active_segments", "compaction:of_compaction"
+        ),
     ),
     ResourceKind(
         "tier",

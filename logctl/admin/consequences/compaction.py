@@ -10,17 +10,21 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.records.last_write import newest_timestamps
+from logctl.admin.topics.cleaner_settings import partitions_text
 from logctl.admin.topics.compaction import compaction_status
+from logctl.admin.topics.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import topic_configs
 from logctl.client.deadline import now_ms
-from logctl.client.positions import TopicPartition, list_offsets, ranges
+from logctl.client.positions import TopicPartition, by_topic, list_offsets, ranges
 
 _POLICY: Final = "cleanup.policy"
 _LAG: Final = "min.compaction.lag.ms"
 _TOMBSTONE_AGE: Final = "delete.retention.ms"
 _TOPICS_ASSESSED: Final = 5
+_QUIET_MS: Final = 10_000
 
 
 def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -47,7 +51,7 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
             continue
         partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]
         if topic.name in triggered or "compact" not in present.get(_POLICY, ""):
-            yield _removable(session, partitions)
+            yield from _removable(session, partitions)
             yield from _held(session, partitions, settings)
         yield from _missed_tombstones(session, partitions, settings, positions)
     if rest := topics[_TOPICS_ASSESSED:]:
@@ -65,25 +69,57 @@ def of_triggered_size(plan: Plan, session: Session) -> Iterator[Consequence]:
     if len(leaders) < len(places) or any(replica.size_bytes is None for replica in leaders):
         return
     size_bytes, dirty_bytes = sum(replica.size_bytes or 0 for replica in leaders), None
-    message = f"compacts {counted(len(places), 'partition')} with {size_text(size_bytes)}"
+    message = f"selects {counted(len(places), 'partition')} with {size_text(size_bytes)}"
     if size_bytes and all(replica.dirty_bytes is not None for replica in leaders):
         dirty_bytes = sum((replica.dirty_bytes or 0) + (replica.held_bytes or 0) for replica in leaders)
         message += f"; not compacted yet: {min(1.0, dirty_bytes / size_bytes):.0%} ({size_text(dirty_bytes)})"
     yield note("compaction-size", message, partitions=len(places), size_bytes=size_bytes, dirty_bytes=dirty_bytes)
 
 
-def _removable(session: Session, partitions: Sequence[TopicPartition]) -> Consequence:
+@notes_only
+def of_active_segments(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what becomes of the active segments on a cluster that closes them only on a write."""
+    for arguments in (step.arguments for step in plan.steps if step.action == "compaction.hurry"):
+        places = [(topic, number) for topic, number in arguments["places"]]
+        if arguments.get("closes_segments"):
+            message = (
+                "each marker takes one offset, which consumers skip; writing markers needs the write permission on "
+                f"the topics and on the transactional ids {TRANSACTIONAL_PREFIX}*"
+            )
+            yield note("segments-closed", message, partitions=len(places))
+            continue
+        session.cluster.refresh(session.deadline, by_topic(places))
+        held = ranges(session.cluster, places, False, session.deadline)
+        filled = {place: span for place, span in held.items() if span.first < span.end}
+        newest, _ = newest_timestamps(session.cluster, filled, session.deadline)
+        quiet = by_topic(sorted(place for place, at_ms in newest.items() if at_ms < now_ms() - _QUIET_MS))
+        message = "a partition that gets no write during the command keeps its active segment uncompacted"
+        if quiet:
+            names = listed(f"{partitions_text(numbers)} of {topic}" for topic, numbers in quiet.items())
+            message += f"; quiet for over {duration_text(_QUIET_MS)}: {names}"
+        yield note("partitions-quiet", message, "to compact quiet partitions too, add --close-segments", quiet=quiet)
+
+
+def _removable(session: Session, partitions: Sequence[TopicPartition]) -> Iterator[Consequence]:
     topic = partitions[0][0]
-    sample = sample_keys(session.cluster, topic, [number for _, number in partitions])
+    sample = sample_keys(session.cluster, topic, [number for _, number in partitions], with_oldest=True)
     if sample is None:
-        return unknown(f"the records of topic {topic} cannot be read, so what compaction removes is unknown")
-    message = (
-        f"in a sample of the {counted(sample.records, 'newest record')} of topic {topic}, "
-        f"{sample.superseded:,} can be removed, because a later record has the same key"
-    )
-    if not sample.records:
-        message = f"the newest records of topic {topic} include none with a key, so compaction has nothing to compare"
-    return note("compaction-removes", message, topic=topic, sampled=sample.records, superseded=sample.superseded)
+        yield unknown(f"the records of topic {topic} cannot be read, so what compaction removes is unknown")
+        return
+    if sample.keyless:
+        total = sample.records + sample.keyless
+        message = (
+            f"{sample.keyless:,} of {counted(total, 'sampled record')} of topic {topic} ({sample.keyless / total:.0%}) "
+            "have no key: compaction deletes all such records, and brokers refuse writes without a key"
+        )
+        yield warning("keyless-records", message, topic=topic, sampled=total, keyless=sample.keyless)
+    if sample.records or not sample.keyless:
+        message = (
+            f"{sample.superseded:,} of {counted(sample.records, 'sampled record')} with a key in topic {topic} "
+            "can be removed, because a later record has the same key"
+        )
+        message = message if sample.records else f"the sample of topic {topic} has no records"
+        yield note("compaction-removes", message, topic=topic, sampled=sample.records, superseded=sample.superseded)
 
 
 def _held(session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str]) -> Iterator[Consequence]:

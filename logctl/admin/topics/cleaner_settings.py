@@ -11,15 +11,17 @@ without that entry is *open*: its process was killed. `compact restore`, and the
 values from there. A setting that no longer has its temporary value was changed by an operator, and stays.
 
 Brokers report only the sizes of logs. Progress is a log that shrinks; a log that is written to shrinks again and again,
-so only its first time counts.
+so only its first time counts. Sizes cannot prove that a partition is compacted, so the records that existed at the start
+are searched for repeated keys afterwards.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
@@ -27,12 +29,13 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.topics.superseded import KeySample, sample_keys
-from logctl.admin.wording import counted
+from logctl.admin.topics.segment_roll import MarkerWriter
+from logctl.admin.topics.superseded import KeySearch, find_uncompacted
+from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition
+from logctl.client.positions import TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 from logctl.common.patterns import may_be_pattern
@@ -42,8 +45,11 @@ BY_SETTINGS: Final = "compaction.hurry"
 _BACKOFF: Final = "log.cleaner.backoff.ms"
 _ROLL_S: Final = int(TEMPORARY["segment.ms"]) / 1000
 _POLL_S: Final = 0.5
+_MARKER_DELAY_S: Final = 2.0
+"""The coordinator confirms a commit before it writes the markers."""
 _RESTORE_TIMEOUT_S: Final = 30.0
-_NOT_CLEANED: Final = "this cluster compacts neither the active segment nor records younger than min.compaction.lag.ms"
+_LAG: Final = "min.compaction.lag.ms"
+LAG_ADVICE: Final = f"repeat the command later, or lower {_LAG} of the topic"
 
 TopicSettings = Mapping[str, str | None]
 """Settings of a topic itself by name; None where it inherits the value."""
@@ -55,6 +61,7 @@ class RestoreSettingsArguments(TypedDict):
 
 class HurryArguments(RestoreSettingsArguments):
     places: list[list[Any]]  # [topic, partition]
+    closes_segments: NotRequired[bool]
 
 
 def compaction_of(topic: str) -> Resource:
@@ -115,7 +122,8 @@ def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) 
     if dry:
         checked = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), True)
         return {compaction_of(entity.name): error for entity, error in checked.items()}
-    return _trigger(session, [(str(topic), int(number)) for topic, number in arguments["places"]], before)
+    partitions = [(str(topic), int(number)) for topic, number in arguments["places"]]
+    return _trigger(session, partitions, before, arguments.get("closes_segments", False))
 
 
 def _edits(settings: Mapping[str, TopicSettings]) -> ConfigArguments:
@@ -123,18 +131,27 @@ def _edits(settings: Mapping[str, TopicSettings]) -> ConfigArguments:
 
 
 def _trigger(
-    session: Session, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings]
+    session: Session, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings], closes_segments: bool
 ) -> RunningAction:
     cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline, list(before))
     backoff_s = _backoff_s(cluster, deadline)
     sizes = LogSizes(leader_sizes(cluster, partitions, deadline))
+    held = ranges(cluster, partitions, True, deadline)
+    markers = MarkerWriter(cluster, deadline) if closes_segments else None
     try:
         changed = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), False)
         if not all(changed.values()):
-            yield from _wait_for_cleaner(cluster, partitions, sizes, backoff_s, deadline)
+            yield Progressed("partition", 0, len(partitions), 0, sum(sizes.first.values()))
+            rolled = Deadline(_ROLL_S + 2 * backoff_s + 1)
+            if markers is not None:
+                _close_segments(
+                    markers, [place for place in partitions if not changed[Entity("topic", place[0])]], deadline
+                )
+            yield from _wait_for_cleaner(cluster, partitions, sizes, backoff_s, rolled, deadline)
     finally:
         restored = _restore(session.until(Deadline(_RESTORE_TIMEOUT_S)), before)
+    search = find_uncompacted(cluster, held, deadline)
     deadline.renew()
     outcomes = ExplainedOutcomes()
     for (_, topic), refused in changed.items():
@@ -144,30 +161,64 @@ def _trigger(
             error = OperationFailed(
                 f"topic {topic} did not shrink {deadline.limit}; its original compaction settings were restored", hint
             )
-        reason = ""
-        if error is None and not sizes.has_shrunk(topic):
-            sample = sample_keys(cluster, topic, [number for name, number in partitions if name == topic])
-            reason, error = _why_not_smaller(topic, sample, sizes)
+        if error is None and (left := by_topic(sorted(search.left)).get(topic)):
+            reason, advice = _why_left(session, topic, left, closes_segments)
+            if sizes.has_shrunk(topic):
+                yield partitions_left(topic, left, reason, advice)
+            else:
+                error = sizes.nothing_removed(topic, f"old records remain in {partitions_text(left)}; {reason}", advice)
         outcomes[compaction_of(topic)] = error
-        outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, reason)
+        outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, "logctl found no repeated key")
+        if error is None:
+            yield from _unchecked(topic, search)
     deadline.renew()
     return outcomes
 
 
-def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> tuple[str, LogctlError | None]:
-    """Return why the topic did not shrink, and an error if records remain that compaction should remove."""
-    if sample is None:
-        unread = "logctl could not read records to check for repeated keys"
-        return f"{unread}; the topic may be compacted already, and {_NOT_CLEANED}", None
-    if not sample.superseded:
-        unique = f"logctl found no repeated key in the topic's last {counted(sample.records, 'record')}"
-        return f"{unique}, so there may be nothing to remove", None
-    reason = (
-        f"{sample.superseded:,} of the topic's last {sample.records:,} records are superseded by a newer record with "
-        f"the same key, but {_NOT_CLEANED}"
-    )
-    hint = "repeat the command while producers write to every partition: only a new record closes the active segment"
-    return reason, sizes.nothing_removed(topic, reason, hint)
+def _close_segments(markers: MarkerWriter, partitions: Sequence[TopicPartition], deadline: Deadline) -> None:
+    """Wait until every active segment is older than the temporary segment.ms, and then write the markers."""
+    wait = Deadline(_ROLL_S + _POLL_S, whole=deadline)
+    while not wait.expired:
+        wait.pause(_POLL_S)
+    deadline.renew()
+    if not deadline.cancelled:
+        markers.write(partitions, deadline)
+        deadline.pause(_MARKER_DELAY_S)
+
+
+def partitions_text(numbers: Sequence[int]) -> str:
+    """Return 'partition 1' or 'partitions 1, 2'."""
+    return f"partition{'s' * (len(numbers) > 1)} {listed(numbers, 10)}"
+
+
+def partitions_left(topic: str, numbers: Sequence[int], reason: str, advice: str) -> Remains:
+    """Return the event for the partitions that a trigger has not compacted in full."""
+    message = f"compaction is incomplete in {partitions_text(numbers)} of topic {topic}: {reason}"
+    return Remains(warning("partitions-uncompacted", message, advice, topic=topic, partitions=numbers), fails=True)
+
+
+def _why_left(session: Session, topic: str, numbers: Sequence[int], closes_segments: bool) -> tuple[str, str]:
+    """Return the likely reason why the partitions still hold superseded records, and what to do."""
+    configs = describe_settings(session.cluster, Entity("topic", topic), session.deadline, (_LAG,))
+    has_lag = any(config.name == _LAG and config.value != "0" for config in configs)
+    if not closes_segments:
+        chosen = "".join(f" --partition {number}" for number in numbers) if len(numbers) <= 10 else ""
+        reason = "this cluster does not compact the active segment" + f" or records younger than {_LAG}" * has_lag
+        return reason, f"to close the active segments, run: logctl compact trigger {topic}{chosen} --close-segments"
+    if has_lag:
+        return f"this cluster does not compact segments with records younger than {_LAG}", LAG_ADVICE
+    advice = "repeat the command, and check the brokers' log-cleaner.log if records still remain"
+    return "the log cleaner is busy or has failed, or the records have timestamps in the future", advice
+
+
+def _unchecked(topic: str, search: KeySearch) -> Iterator[Remains]:
+    if numbers := by_topic(sorted(search.unchecked)).get(topic):
+        message = (
+            f"old records may remain in {partitions_text(numbers)} of topic {topic}: "
+            "the records cannot be read, or are too many to compare all keys"
+        )
+        advice = f"to check a key, run: logctl record consume {topic} --key KEY"
+        yield Remains(warning("unknown", message, advice, topic=topic, partitions=numbers))
 
 
 def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
@@ -228,14 +279,18 @@ def triggered(topic: str, effect: str) -> str:
 
 
 def _wait_for_cleaner(
-    cluster: Cluster, partitions: Sequence[TopicPartition], sizes: LogSizes, backoff_s: float, deadline: Deadline
+    cluster: Cluster,
+    partitions: Sequence[TopicPartition],
+    sizes: LogSizes,
+    backoff_s: float,
+    rolled: Deadline,
+    deadline: Deadline,
 ) -> Iterator[Event]:
-    """Wait until two rounds of the cleaner, or the timeout, have passed without progress."""
-    rounds_s = 2 * backoff_s + 1
-    quiet, rolled = Deadline(rounds_s), Deadline(_ROLL_S + rounds_s)
+    """Wait until two rounds of the cleaner, or the timeout, have passed without progress. While records arrive, also
+    wait until `rolled`, by when they have closed the active segments and the cleaner has seen that."""
+    quiet = Deadline(2 * backoff_s + 1)
     total_bytes = sum(sizes.first.values())
     deadline.renew()
-    yield Progressed("partition", 0, len(partitions), 0, total_bytes)
     while not deadline.expired and not (quiet.expired and (rolled.expired or not sizes.grown)):
         deadline.pause(_POLL_S)
         if sizes.update(leader_sizes(cluster, partitions, Deadline(deadline.timeout_s, whole=deadline))):

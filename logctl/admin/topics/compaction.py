@@ -21,6 +21,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.cleaner_settings import (
     BY_SETTINGS,
+    LAG_ADVICE,
     TEMPORARY,
     HurryArguments,
     LogSizes,
@@ -28,6 +29,7 @@ from logctl.admin.topics.cleaner_settings import (
     compaction_of,
     open_triggers,
     operator_settings,
+    partitions_left,
     refuse_running,
     restore,
     trigger_by_settings,
@@ -49,7 +51,7 @@ from logctl.wire import errors
 HELD_BY: Final = ("", "active segment", "last stable offset", "min.compaction.lag.ms")
 _RELEASED_BY: Final = {
     "last stable offset": "repeat the command when open transactions have ended and the replicas are in sync",
-    "min.compaction.lag.ms": "repeat the command later, or lower min.compaction.lag.ms of the topic",
+    "min.compaction.lag.ms": LAG_ADVICE,
 }
 _POLICY: Final = "cleanup.policy"
 _RATIO: Final = "min.cleanable.dirty.ratio"
@@ -215,11 +217,13 @@ def _state(entry: Any) -> str:
 
 
 class CompactNow(NamedTuple):
-    """Have these topics cleaned now, or some of their partitions. `waits`: until it is done; others always wait."""
+    """Have these topics cleaned now, or some of their partitions. `waits`: until it is done; others always wait.
+    `closes_segments`: see `segment_roll.py`; logctl nodes always close them."""
 
     topics: tuple[str, ...]
     partitions: tuple[int, ...] = ()
     waits: bool = False
+    closes_segments: bool = False
 
     def check(self) -> None:
         """Raise UsageError for a negative partition number."""
@@ -255,7 +259,7 @@ class CompactNow(NamedTuple):
         has_request = cluster.offers("CompactPartitions")
         left_open = {} if has_request else open_triggers(cluster.cluster_id)
         refuse_running(left_open, names)
-        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open)
+        return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)
 
 
 def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -284,6 +288,7 @@ class TriggerCompaction(NamedTuple):
     waits: bool
     has_request: bool
     left_open: Mapping[str, OpenTrigger]
+    closes_segments: bool = False
 
     def check(self) -> None: ...
 
@@ -305,13 +310,15 @@ class TriggerCompaction(NamedTuple):
                 f"compact {what}", changes=stays, steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants()
             )
         temporary = ", ".join(f"{name}={value}" for name, value in TEMPORARY.items())
-        sentence = f"set {temporary} on {what}, wait for the log cleaner, and restore the settings"
+        marking = f"write a transaction marker to {counted(len(partitions), 'partition')}, " * self.closes_segments
+        sentence = f"set {temporary} on {what}, {marking}wait for the log cleaner, and restore the settings"
         before = {name: operator_settings(own, self.left_open.get(name)) for name, own in self.settings.items()}
         changes = tuple(
             Change(compaction_of(name), {"configs": dict(own)}, {"configs": {**own, **before[name]}})
             for name, own in self.settings.items()
         )
-        step = Step(BY_SETTINGS, sentence, HurryArguments(places=partitions, before=before), Risk.DISRUPTIVE)
+        arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
+        step = Step(BY_SETTINGS, sentence, arguments, Risk.DISRUPTIVE)
         warnings = [
             f"topic {name} already has {temporary}, which `logctl compact trigger` normally sets only temporarily, and "
             "will keep these values after the compaction; if an interrupted `logctl compact trigger` on another "
@@ -358,15 +365,14 @@ def _trigger(cluster: Cluster, places: Sequence[TopicPartition], waits: bool, de
     yield from _until_clean(cluster, ends, outcomes, deadline)
     afterwards = Deadline(deadline.timeout_s, whole=deadline)
     sizes.update(leader_sizes(cluster, places, afterwards))
-    chosen = set(places)
-    leaders = [replica for replica in _reported(cluster, topics, afterwards).replicas if replica.is_leader]
+    held = [
+        replica
+        for replica in _reported(cluster, topics, afterwards).replicas
+        if replica.is_leader and replica.held_by in _RELEASED_BY
+        if (replica.first_dirty_offset or 0) < ends.get((replica.place, replica.broker), 0)
+    ]
     for topic in topics:
-        _explain(
-            topic,
-            [replica for replica in leaders if replica.place[0] == topic and replica.place in chosen],
-            sizes,
-            outcomes,
-        )
+        yield from _explain(topic, [replica for replica in held if replica.place[0] == topic], sizes, outcomes)
     return outcomes
 
 
@@ -376,17 +382,21 @@ def _still_running(topic: str, sizes: LogSizes) -> str:
     return triggered(topic, f"{size}compaction is not done yet: `logctl compact watch {topic}` shows the result")
 
 
-def _explain(topic: str, leaders: Sequence[CompactedReplica], sizes: LogSizes, outcomes: ExplainedOutcomes) -> None:
-    """Add the topic's sizes to the outcomes. A topic fails if it did not shrink because its records may not be
-    compacted yet."""
+def _explain(
+    topic: str, held: Sequence[CompactedReplica], sizes: LogSizes, outcomes: ExplainedOutcomes
+) -> Iterator[Event]:
+    """Add the topic's sizes to the outcomes, and report the `held` partitions, whose records may not be compacted yet.
+    A topic with such partitions fails if it did not shrink at all."""
     resource = compaction_of(topic)
-    held = [replica for replica in leaders if replica.held_by in _RELEASED_BY]
-    if held and not sizes.has_shrunk(topic) and outcomes[resource] is None:
+    if held and outcomes[resource] is None:
         cause = held[0].held_by or ""
         size = size_text(sum(replica.held_bytes or 0 for replica in held))
         article = "the " if cause == "last stable offset" else ""
         reason = f"{size} of records cannot be compacted yet because of {article}{cause}"
-        outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
+        if sizes.has_shrunk(topic):
+            yield partitions_left(topic, [replica.place[1] for replica in held], reason, _RELEASED_BY[cause])
+        else:
+            outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
     has_grown = any(name == topic for name, _ in sizes.grown)
     reason = "records were written during compaction" if has_grown else "each record is already the newest of its key"
     outcomes.sentences[resource] = sizes.sentence(topic, reason)

@@ -1,44 +1,108 @@
-"""A sample of the newest records of a topic: how many of them compaction would remove."""
+"""Reads the keys of a topic: what compaction would remove, and in which partitions it has left such records."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline
-from logctl.client.positions import ranges
+from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 _PARTITIONS: Final = 10
 _OFFSETS: Final = 1000
 _TIMEOUT_S: Final = 5.0
+_SEARCH_TIMEOUT_S: Final = 10.0
+_REMEMBERED_KEYS: Final = 1_000_000
 
 
 class KeySample(NamedTuple):
-    """The number of sampled records, and how many of them a later record with the same key supersedes."""
+    """The number of sampled `records` with a key, how many of them a later record with the same key supersedes, and the
+    number of sampled records without a key."""
 
     records: int
     superseded: int
+    keyless: int
 
 
-def sample_keys(cluster: Cluster, topic: str, partitions: Sequence[int]) -> KeySample | None:
+def sample_keys(
+    cluster: Cluster, topic: str, partitions: Sequence[int], *, with_oldest: bool = False
+) -> KeySample | None:
     """Read the ends of the first few partitions, for a limited time. None if the records cannot be read."""
-    from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
-
     deadline = Deadline(_TIMEOUT_S)
-    places = [(topic, number) for number in partitions[:_PARTITIONS]]
-    consumer = Consumer(cluster, [topic], ConsumeOptions(committed=True, timeout_s=_TIMEOUT_S))
-    keys: list[tuple[int, int]] = []
     try:
-        held = ranges(cluster, places, True, deadline)
-        starts = {place: max(span.first, span.end - _OFFSETS) for place, span in held.items()}
-        consumer.take(places, starts, deadline, {place: span.end for place, span in held.items()})
-        for event in consumer.read():
-            if isinstance(event, Delivered):
-                keys += [(event.partition, hash(record.key)) for record in event.records if record.key is not None]
-            if deadline.expired:
-                break
+        held = ranges(cluster, [(topic, number) for number in partitions[:_PARTITIONS]], True, deadline)
+        tails, rests = _split(held)
+        heads = {place: Range(first, min(end, first + _OFFSETS)) for place, (first, end) in rests.items()}
+        sampled = [
+            (place, key)
+            for spans in (tails, heads if with_oldest else {})
+            for place, keys, _ in _key_hashes(cluster, spans, deadline)
+            for key in keys
+        ]
     except LogctlError:
         return None
-    return KeySample(len(keys), len(keys) - len(set(keys)))
+    keyed = [entry for entry in sampled if entry[1] is not None]
+    return KeySample(len(keyed), len(keyed) - len(set(keyed)), len(sampled) - len(keyed))
+
+
+class KeySearch(NamedTuple):
+    """`left`: the partitions with a record that compaction removes. `unchecked`: others that were not read in full."""
+
+    left: set[TopicPartition]
+    unchecked: set[TopicPartition]
+
+
+def find_uncompacted(cluster: Cluster, held: Mapping[TopicPartition, Range], whole: Deadline) -> KeySearch:
+    """Search these offsets for a repeated or missing key, in limited time and memory. The newest records are read first,
+    because compaction reaches them last."""
+    deadline = Deadline(_SEARCH_TIMEOUT_S, whole=whole)
+    seen: set[int] = set()
+    left: set[TopicPartition] = set()
+    unchecked: set[TopicPartition] = set()
+    for spans in _split(held):
+        unread = {place: span for place, span in spans.items() if place not in left}
+        with suppress(LogctlError):
+            for place, keys, is_last in _key_hashes(cluster, dict(unread), deadline):
+                distinct = {hash((place, key)) for key in keys if key is not None}
+                if len(distinct) < len(keys) or not seen.isdisjoint(distinct):
+                    left.add(place)
+                elif len(seen) < _REMEMBERED_KEYS:
+                    seen |= distinct
+                else:
+                    unchecked.add(place)
+                if is_last:
+                    unread.pop(place, None)
+        unchecked.update(unread)
+    return KeySearch(left, unchecked - left)
+
+
+def _split(held: Mapping[TopicPartition, Range]) -> tuple[dict[TopicPartition, Range], dict[TopicPartition, Range]]:
+    """Return the last offsets of each partition, and the offsets before them, without empty ranges."""
+    return (
+        {place: Range(max(first, end - _OFFSETS), end) for place, (first, end) in held.items() if first < end},
+        {place: Range(first, end - _OFFSETS) for place, (first, end) in held.items() if first < end - _OFFSETS},
+    )
+
+
+def _key_hashes(
+    cluster: Cluster, spans: Mapping[TopicPartition, Range], deadline: Deadline
+) -> Iterator[tuple[TopicPartition, list[int | None], bool]]:
+    """Yield the hashed keys of committed records until the deadline, and whether they end their partition's range."""
+    from logctl.client.span_reader import Portion, SpanReader, fetch_options
+
+    def stop_at_deadline() -> None:
+        if deadline.expired:
+            raise TimeoutError
+
+    reader = SpanReader(cluster, fetch_options(committed=True), _TIMEOUT_S)
+    reader.on_turn = stop_at_deadline
+    reader.add(spans)
+    with suppress(TimeoutError):
+        for portion in (event for event in reader.events() if isinstance(event, Portion)):
+            keys = (record.key for records, _ in reader.records(portion) for record in records)
+            is_last = portion.until >= spans[portion.partition].end
+            yield portion.partition, [None if key is None else hash(key) for key in keys], is_last
+            stop_at_deadline()

@@ -128,7 +128,7 @@ class CompactForm(HandMadeForm):
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         values: dict[str, Any] = {name: texts_of(given.get(name)) for name in ("topics", "partition")}
         self.title, self.first_field = "Compact now", first_empty(values, "topics", "partition")
-        return values | {"wait": given.get("wait") is not False}
+        return values | {"wait": given.get("wait") is not False, "close_segments": bool(given.get("close_segments"))}
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         partitions = "Compact only these partitions, such as 0,1."
@@ -136,6 +136,9 @@ class CompactForm(HandMadeForm):
             FormField("topics", "Topics", FieldKind.LIST, "The topics to compact.", names="topic", comma=ANY_COMMA),
             FormField("partition", "Partitions", FieldKind.LIST, partitions, "all", comma=ANY_COMMA),
             FormField("wait", "Wait", FieldKind.SWITCH, "Wait until the compaction ends, and report the result."),
+            FormField(
+                "close_segments", "Close segments", FieldKind.SWITCH, "On Apache Kafka, also compact quiet partitions."
+            ),
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
