@@ -5,13 +5,14 @@ description: |
   Normally a log is compacted only when dirty enough (`min.cleanable.dirty.ratio`). Clients are not interrupted.
 parameters:
   compacted: {type: list, description: "Comma-separated topics to compact; each must have cleanup.policy=compact."}
+  close_segments: {type: boolean, default: false, description: "On Apache Kafka, also compact quiet partitions."}
 steps:
   - name: every partition has a leader
     check: cluster.offline_partitions == 0
     otherwise: partitions without a leader cannot be compacted; `logctl cluster health` shows them
   - name: compact ${compacted}
     change: compact trigger
-    with: {topics: "${compacted}", wait: true}
+    with: {topics: "${compacted}", wait: true, close_segments: "${close_segments}"}
   - for_each: topic
     where: topic.name in compacted
     steps:

@@ -56,7 +56,8 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
         read = [topic for topic in rest if positions.members_by_group(topic)]
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
         yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
-    yield from _writers(session, {place: span for of_topic in spans.values() for place, span in of_topic.items()})
+    if not resets_application:
+        yield from _writers(session, {place: span for of_topic in spans.values() for place, span in of_topic.items()})
 
 
 def _writers(session: Session, spans: _Spans) -> Iterator[Consequence]:

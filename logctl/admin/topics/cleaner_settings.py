@@ -11,8 +11,8 @@ without that entry is *open*: its process was killed. `compact restore`, and the
 values from there. A setting that no longer has its temporary value was changed by an operator, and stays.
 
 Brokers report only the sizes of logs. Progress is a log that shrinks; a log that is written to shrinks again and again,
-so only its first time counts. Sizes cannot prove that a partition is compacted, so the records that existed at the start
-are searched for repeated keys afterwards.
+so only its first time counts. Sizes cannot prove that a partition is compacted, so the records that existed at the
+start are searched for repeated keys afterwards.
 """
 
 from __future__ import annotations

@@ -56,8 +56,8 @@ class KeySearch(NamedTuple):
 
 
 def find_uncompacted(cluster: Cluster, held: Mapping[TopicPartition, Range], whole: Deadline) -> KeySearch:
-    """Search these offsets for a repeated or missing key, in limited time and memory. The newest records are read first,
-    because compaction reaches them last."""
+    """Search these offsets for a repeated or missing key, in limited time and memory. The newest records are read
+    first, because compaction reaches them last."""
     deadline = Deadline(_SEARCH_TIMEOUT_S, whole=whole)
     seen: set[int] = set()
     left: set[TopicPartition] = set()

@@ -6,10 +6,12 @@ import re
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Callable
+from contextlib import closing
 
 import pytest
-from confluent_kafka import Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 from support.clients.librdkafka import SILENCE
 from support.clusters.engine_matrix import MatrixCluster, only
 from support.command_runner import CommandResult
@@ -43,9 +45,9 @@ def own_settings(logctl: Logctl, name: str) -> dict[str, str]:
 def test_a_topic_is_compacted_on_demand(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
     name = fresh("table")
     table(logctl, name)
-    fill(cluster, name)
+    fill(cluster, name)  # Apache Kafka keeps repeated keys in the active segment
     before = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
-    done = logctl("compact", "trigger", name, "--wait", "-y")
+    done = logctl("compact", "trigger", name, "--wait", "-y", code=4 if "apache" in cluster.name else 0)
     assert f"triggered the compaction of topic {name}" in done.err
     assert "MiB before, " in done.err
     after = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
@@ -122,7 +124,7 @@ def test_a_trigger_fails_when_superseded_records_stay_in_the_active_segment(logc
     name = fresh("table")
     updates(logctl, name, 20_000)
     failed = logctl("compact", "trigger", name, "-y", code=1).err
-    assert "900 of the topic's last 1,000 records are superseded" in failed
+    assert "old records remain in partition 0" in failed
     assert "active segment" in failed
     assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
 
@@ -142,3 +144,48 @@ def test_a_trigger_fails_when_all_records_are_too_young(logctl: Logctl, fresh: F
     name = fresh("table")
     updates(logctl, name, 200, "min.compaction.lag.ms=3600000")
     assert "yet because of min.compaction.lag.ms" in logctl("compact", "trigger", name, "--wait", "-y", code=1).err
+
+
+def write_hours_ago(cluster: MatrixCluster, name: str, partition: int, hours: int, *records: tuple) -> None:
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "logger": SILENCE})
+    for key, value in records:
+        producer.produce(name, value, key, partition, timestamp=int((time.time() - hours * 3600) * 1000))
+    assert not producer.flush(30)
+
+
+def read_partition(cluster: MatrixCluster, name: str, partition: int) -> list[tuple]:
+    settings = {"group.id": name, "enable.partition.eof": True, "enable.auto.commit": False}
+    with closing(Consumer({"bootstrap.servers": cluster.bootstrap, **settings})) as consumer:
+        consumer.assign([TopicPartition(name, partition, 0)])
+        records = []
+        while not (message := consumer.poll(30)).error():
+            records.append((message.key(), message.value()))
+        return records
+
+
+@only("apache")
+def test_a_quiet_partition_is_named_and_compacted_by_the_offered_command(logctl, fresh, cluster) -> None:
+    name, others = fresh("table"), [(b"%d" % number, b"v") for number in range(1500)]
+    settings = "cleanup.policy=compact", "segment.ms=1h", "min.cleanable.dirty.ratio=1.0"
+    logctl("topic", "create", name, "--partitions", "3", *(f"--config={setting}" for setting in settings))
+    write_hours_ago(cluster, name, 0, 4, *[("a", "v")] * 100)
+    write_hours_ago(cluster, name, 0, 2, ("closes the segment", "v"))
+    write_hours_ago(cluster, name, 1, 2, ("deleted", "secret"), *others, ("deleted", None))
+    preview = logctl("compact", "trigger", name, "--dry-run", "-o", "json").json["consequences"]
+    assert {"quiet": {name: [0, 1]}} in [entry["fields"] for entry in preview]
+    result = logctl("compact", "trigger", name, "--wait", "-y", "-o", "json", code=4).json
+    [left] = result["remaining"]
+    assert (result["complete"], left["fields"]["partitions"]) == (False, [1])
+    logctl(*left["advice"].partition("logctl ")[2].split(), "-y")
+    assert read_partition(cluster, name, 1) == [*others, (b"deleted", None)]
+
+
+@only("ours")
+def test_a_partition_with_young_records_is_named_although_the_topic_shrinks(logctl, fresh, cluster) -> None:
+    name, settings = fresh("table"), ("--config=cleanup.policy=compact", "--config=min.compaction.lag.ms=1h")
+    logctl("topic", "create", name, "--partitions=2", *settings)
+    for partition, hours in enumerate((2, 0)):
+        write_hours_ago(cluster, name, partition, hours, *[("a", "v")] * 100)
+    [left] = logctl("compact", "trigger", name, "--wait", "-y", "-o", "json", code=4).json["remaining"]
+    assert left["fields"]["partitions"] == [1]
+    assert [len(read_partition(cluster, name, partition)) for partition in (0, 1)] == [1, 100]

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from support.clusters.engine_matrix import BESIDE_OTHER_TESTS, ReferenceClients, only
-from support.command_runner import CommandResult
+from support.command_runner import CommandResult, run_command
 from support.waiting import wait_until
 
 Logctl = Callable[..., CommandResult]
@@ -55,3 +55,18 @@ def test_a_throttle_that_nobody_removed_is_found_and_the_commands_remove_it(
         _, command, _ = found["hint"].split("`")
         logctl(*command.split()[1:], "-y")
     logctl("cluster", "health", "forgotten-throttles")
+
+
+def test_unequal_partitions_are_drift_and_a_health_finding(logctl, fresh, cluster, reference, tmp_path) -> None:
+    name, state = fresh("stock"), tmp_path / "state.yaml"
+    logctl("topic", "create", name, "--replica-assignment", "1:2,2:3")
+    logctl("reassign", "move", f"{name}:1", "--to", "2", *BESIDE_OTHER_TESTS, "--allow", "min-isr", "-y")
+    assert logctl("topic", "list", name, "-o", "json").json["topics"][0]["replication_factor"] == 1
+    state.write_text(f"owner: shop\nscope: {{topics: [{name}]}}\ntopics: [{{name: {name}, replication_factor: 2}}]\n")
+    assert "1 to 2 replicas" in logctl("state", "plan", str(state), "--exit-code", code=1).err
+    health = run_command("cluster", "health", "unequal-replicas", "-o", "json", "-b", cluster.bootstrap)
+    [reported] = health.json["clusters"]  # the exit code depends on the moves of other tests
+    [hint] = [finding["hint"] for finding in reported["findings"] if finding["subject"] == f"topic {name}"]
+    logctl(*hint.split("`")[1].split()[1:], *BESIDE_OTHER_TESTS, "-y")
+    assert replicas(reference, name) == [2, 2]
+    logctl("state", "plan", str(state), "--exit-code")

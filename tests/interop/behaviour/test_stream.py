@@ -107,3 +107,19 @@ def test_a_plan_deletes_nothing_once_the_group_has_members(logctl, cluster, app,
 
 def test_two_targets_are_refused(logctl):
     assert "only one position" in logctl("stream", "reset", "a", "--to-latest", "--shift-by", "1", code=2).err
+
+
+def test_every_command_counts_an_application_as_the_user_of_its_changelog(logctl, app, tmp_path):
+    changelog, orphan, state = f"{app}-counts-changelog", f"{app}.gone-counts-changelog", tmp_path / "state.yaml"
+    create_internal(logctl, orphan)
+    idle = logctl("topic", "list", changelog, orphan, "--idle", "1d", "--for", "1ms", "-o", "json").json
+    assert (idle["topics"], list(idle["unchecked"])) == ([], [orphan])
+    assert f"Kafka Streams application {app}" in logctl("topic", "describe", changelog, "--usage").out
+    for words in (("delete", changelog), ("alter", changelog, "--partitions", "2")):
+        first = logctl("topic", *words, "--dry-run", "-o", "json").json["consequences"][0]
+        assert (first["severity"], first["fields"]["application"]) == ("warning", app)
+    state.write_text(f"owner: shop\nscope: {{topics: ['{app}-*', '{app}.g*']}}\ntopics: [{{name: {app}-in}}]\n")
+    applied = logctl("state", "apply", str(state), "--delete", "-y").err
+    assert f"Kafka Streams application {app}" in applied
+    assert f"deleted topic {orphan}" in applied
+    assert suffixes(logctl, app) == {"in", "counts-changelog"}

@@ -9,6 +9,8 @@ from support.clients.librdkafka import SILENCE
 from support.clusters.engine_matrix import only
 from support.waiting import wait_until
 
+from logctl.admin.topics import recreation
+
 pytestmark = only("ours", "apache")
 
 
@@ -45,9 +47,41 @@ def test_the_offsets_that_compaction_has_emptied_are_no_old_records(logctl, fres
     logctl("topic", "create", name, "--partitions", "1", "--config=cleanup.policy=compact", "--config=segment.ms=1m")
     write(cluster, name, "ab" * 500, age_ms=3_600_000)
     write(cluster, name, "c")
-    if cluster.name == "ours":
-        logctl("compact", "trigger", name, "--wait", "-y")
     wait_until(lambda: logctl("record", "consume", name, "--count").out == "3\n", "the compaction")
     change = "config", "set", "--topic", name, "cleanup.policy=compact,delete"
     assert consequences(logctl, *change)["records-deleted"]["fields"]["records"] == 0
     assert consequences(logctl, *change, "retention.ms=30m")["records-deleted"]["fields"]["records"] == 2
+
+
+def test_records_without_a_key_are_counted_before_compaction_deletes_them(logctl, fresh, cluster):
+    name = fresh("mixed")
+    logctl("topic", "create", name, "--partitions", "1", "--config=segment.ms=1m")
+    write(cluster, name, [None] * 500, age_ms=3_600_000)
+    write(cluster, name, map(str, range(1000)))
+    change = "config", "set", "--topic", name, "cleanup.policy=compact"
+    keyless = consequences(logctl, *change)["keyless-records"]
+    assert (keyless["severity"], keyless["fields"]) == ("warning", {"topic": name, "sampled": 1500, "keyless": 500})
+    logctl(*change, "-y")
+    wait_until(lambda: logctl("record", "consume", name, "--count").out == "1000\n", "the compaction")
+    assert write(cluster, name, [None]) == [KafkaError.INVALID_RECORD]
+
+
+def test_a_deletion_names_the_writer_and_the_topic_that_it_brings_back(logctl, fresh, cluster, monkeypatch):
+    name, observe = fresh("written"), recreation.observe_topics
+    logctl("topic", "create", name, "--partitions", "3")
+    write(cluster, name, "a", age_ms=3_600_000)
+    assert "topic-written" not in consequences(logctl, "topic", "delete", name)
+    write(cluster, name, "a", age_ms=5000)
+    write(cluster, name, "a")
+
+    def observe_then_write(*arguments):
+        snapshot = observe(*arguments)
+        write(cluster, name, "a")
+        return snapshot
+
+    monkeypatch.setattr(recreation, "observe_topics", observe_then_write)
+    monkeypatch.setattr(recreation, "_WATCH_S", 60)
+    monkeypatch.setattr("logctl.admin.changes.aims._TIMEOUT_S", 60)
+    result = logctl("topic", "delete", name, "-y", "-o", "json").json
+    assert [entry["kind"] for entry in result["consequences"]] == ["topic-written"]
+    assert [entry["kind"] for entry in result["remaining"]] == ["topic-recreated"]

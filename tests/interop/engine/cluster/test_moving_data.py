@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from confluent_kafka import KafkaException, Producer
-from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ConfigSource
 from support.clients.steady_load import steady_load
 from support.clients.tools import shared_tools
 from support.clusters.apache import quick_environment
@@ -384,3 +384,33 @@ def test_a_destination_disk_is_full(commands, tmp_path, small_disk):
         (small_disk / "ballast").unlink()
         logctl("reassign", "execute", "--drain", 1, "-y")
         settles(lambda: sorted(logctl.partitions()[0].replicas), [2, 3])
+
+
+@on_three_nodes
+def test_a_move_keeps_its_throttle_and_factor_and_outlives_a_deleted_topic(logctl, tmp_path):
+    logctl.create("1", records=100)
+    doomed, setting = logctl.topic, "leader.replication.throttled.replicas"
+    logctl.create("1")
+    partitions = [{"topic": topic, "partition": 0, "replicas": [3]} for topic in (doomed, logctl.topic)]
+    (plan := tmp_path / "plan.json").write_text(json.dumps({"version": 1, "partitions": partitions}))
+    removal = ConfigEntry(setting, None, incremental_operation=AlterConfigOpType.DELETE)
+    resource = ConfigResource("topic", doomed, incremental_configs=[removal])
+
+    def beside(*words):
+        return run_command(*words, env=os.environ | logctl.environment("here"))
+
+    with ThreadPoolExecutor() as aside:
+        run = aside.submit(logctl, "reassign", "execute", plan, *SLOW, *ANY_DISK, "-y")
+        try:
+            settles(lambda: "being moved" in beside("topic", "alter", doomed, "--partitions=2", "--dry-run").err, True)
+            assert "replication_factor: 1" in beside("state", "export", "--topic", doomed).out
+            logctl.admin.incremental_alter_configs([resource])[resource].result(30)
+            settles(lambda: "throttle-lost" in beside("audit", "show", "last", "-o", "json").out, True)
+            settles(lambda: logctl.admin.describe_configs([resource])[resource].result(30)[setting].value, "0:1")
+        finally:
+            logctl.admin.delete_topics([doomed])[doomed].result(30)
+    assert f"skipped partition {doomed}:0" in run.result().err
+    logctl.has([3])
+    assert f"topic {doomed} was deleted" in logctl("reassign", "rollback", "last", *ANY_DISK, "--dry-run").err
+    assert f"topic {doomed} was deleted" in logctl("audit", "undo", "last", "-y").err
+    logctl.has([1])

@@ -210,9 +210,8 @@ def test_the_summary_shows_the_least_copy_and_the_spread():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
         "no equally balanced plan copies less than 3.0 MiB",
-        "before the reassignment: the least evenly spread topic is a, "
-        "for which brokers differ by up to 2 replicas and 1 leader",
-        "after the reassignment: every topic is spread evenly over the brokers",
+        "before: brokers differ most in topic a, by 2 replicas and 1 leader",
+        "after: every topic is spread evenly over the brokers",
     )
 
 

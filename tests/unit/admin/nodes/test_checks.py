@@ -43,6 +43,7 @@ def replica(node: int, behind_ms: int | None = 0, behind_records: int | None = 0
     return QuorumReplica(node, None, 100, None, None, behind_records, behind_ms)
 
 
+UNEQUAL = {"orders": topic(partition(0), Partition(1, 1, 0, (1,), (1,), ()))}
 OLD_BUILD = NodeBuild(Build("0.1.0"))
 NEW_FOR_DAYS = NodeBuild(Build("0.4.0", "a" * 40, False), 10**9, 10**9)
 QUORUM = Quorum(1, 4, 100, (replica(1), replica(2), replica(3)), (), {})
@@ -357,6 +358,14 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "2 builds",
     ),
     ("mixed-builds", changed(builds={1: NEW_FOR_DAYS}, controllers_without_build=(9,)), "info", "node 9", "no build"),
+    ("unequal-replicas", changed(topics=UNEQUAL), "warning", "topic orders", "fewer than 3 replicas: 1"),
+    (
+        "unequal-replicas",
+        changed(topics=UNEQUAL, moves={("other", 0): PartitionReassignment((2,))}),
+        "info",
+        "topic orders",
+        "1 of 2",
+    ),
 ]
 
 
