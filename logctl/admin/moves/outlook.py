@@ -119,6 +119,6 @@ def fullest_disk(growing: Iterable[tuple[str, Sequence[BrokerLogDir], int]]) -> 
         yield Consequence(
             "fullest-disk",
             Severity.WARNING if becomes_full else Severity.NOTE,
-            f"the fullest disk that receives data is that of {name}: {before:.0%} full now, {after:.0%} afterwards",
+            f"fullest disk that receives data: {name}, {before:.0%} -> {after:.0%} full",
             {"disk": name, "used_share_before": round(before, 4), "used_share_after": round(after, 4)},
         )

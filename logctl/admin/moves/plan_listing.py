@@ -105,14 +105,15 @@ def _balance_lines(plan: Mapping[str, Any]) -> list[str]:
 
 def _least(plan: Mapping[str, Any]) -> list[str]:
     least_bytes = plan["least_bytes"]
-    return [] if least_bytes is None else [f"no equally balanced plan copies less than {size_text(least_bytes)}"]
+    is_least = not least_bytes or size_text(least_bytes) == size_text(plan["copied_bytes"])
+    return [] if is_least else [f"no equally balanced plan copies less than {size_text(least_bytes)}"]
 
 
 def _totals(plan: Mapping[str, Any]) -> list[str]:
     if not plan["partitions"]:
         return [f"no replica has to move in order to {plan['name']}", *(f"risk: {risk}" for risk in plan["risks"])]
     work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
-    if plan["duration_ms"]:
+    if (plan["duration_ms"] or 0) >= 1000:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
     return [
         f"{plan['name']}: {counted(plan['partitions'], 'partition')} in {work}",
@@ -186,4 +187,4 @@ PLANNED = Listing(
 
 def summary_lines(plan: ListedReassignmentPlan) -> tuple[str, ...]:
     """Return the lines for the preview of a change, without what its consequences say."""
-    return *(_least(plan) if plan["least_bytes"] else ()), *_balance_lines(plan)
+    return *_least(plan), *_balance_lines(plan)

@@ -44,7 +44,7 @@ def resources_for(limits: MoveLimits) -> tuple[Resource, ...]:
 
 def wave_sentence(wave: Wave) -> str:
     names = listed(place_text(move.place) for move in wave)
-    if len(wave) > 1 and len(names) > _NAMES_CELLS_MAX:
+    if len(wave) > 4 or (len(wave) > 1 and len(names) > _NAMES_CELLS_MAX):
         names = f"{counted(len(wave), 'partition')} of {listed(by_topic(move.place for move in wave))}"
     brokers = sorted({broker for move in wave for broker in move.after})
     return f"move {names} to broker{'s' * (len(brokers) > 1)} {listed(map(str, brokers))}"

@@ -22,6 +22,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import size_text
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
@@ -168,7 +169,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     mine = {place: cut for place, cut in cuts.items() if place[0] == topic}
     records = sum(offset - state["start"] for offset, state in mine.values())
     sizes = [_share(offset, state) for offset, state in mine.values()]
-    about = "" if None in sizes else f", about {sum(filter(None, sizes)):,} bytes"
+    about = "" if None in sizes else f", about {size_text(sum(filter(None, sizes)))}"
     ends = (f"partition {number} before offset {offset}" for (_, number), (offset, _) in mine.items())
     sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
     sentence += "; disk space returns only in whole segments" if about else ""

@@ -178,7 +178,7 @@ def test_a_goal_is_previewed_and_runs_with_the_time_left(nodes):
         dash.type("disk")
         dash.wait_for("--drain 2 --throttle 100KiB --allow disk")
         dash.press("enter")
-        dash.wait_for("no equally balanced plan copies less")
+        dash.wait_for("after: ")
         dash.press("y")
         dash.wait_for(" left (")
         run(nodes, "reassign", "cancel", "-y")

@@ -269,7 +269,7 @@ def test_records_are_trimmed_before_an_offset(logctl: Logctl, fresh: Fresh, refe
     refused = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", code=5)
     assert "add -y" in refused.err
     preview = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "--dry-run")
-    assert re.search(rf"delete 4 records of topic {name}, about [\d,]+ bytes: partition 0 before offset 4", preview.out)
+    assert re.search(rf"delete 4 records of topic {name}, about \d+ B: partition 0 before offset 4", preview.out)
     logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")
     assert start_of(reference, name) == 4
     so = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")

@@ -206,10 +206,9 @@ def test_an_automatic_throttle_begins_above_what_is_written():
     assert plan.steps[0].arguments["claim"]["bytes_per_s"] == 51 << 20
 
 
-def test_the_summary_shows_the_least_copy_and_the_spread():
+def test_the_summary_shows_the_spread_and_does_not_repeat_the_copied_bytes():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
-        "no equally balanced plan copies less than 3.0 MiB",
         "before: brokers differ most in topic a, by 2 replicas and 1 leader",
         "after: every topic is spread evenly over the brokers",
     )

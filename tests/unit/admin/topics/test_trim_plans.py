@@ -28,7 +28,7 @@ def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
     [step] = plan.steps
     assert (
         step.sentence
-        == "delete 30 records of topic a, about 450 bytes: partition 0 before offset 30, partition 1 before offset 10"
+        == "delete 30 records of topic a, about 450 B: partition 0 before offset 30, partition 1 before offset 10"
         "; disk space returns only in whole segments"
     )
     assert (step.risk, step.undo) == (Risk.DESTRUCTIVE, None)
