@@ -420,7 +420,7 @@ class _Run:
         if resource.name not in now.failures and has_vanished(change, seen):
             return Verified(change, None, f"skipped partition {resource.name.partition('@')[0]}: its topic was deleted")
         if is_replaced(change, seen):
-            return Verified(change, None)
+            return Verified(change, None, f"deleted {resource}; another client has since created a topic of this name")
         return None
 
     def _look(self, expected: Sequence[Change]) -> Snapshot:

@@ -67,8 +67,7 @@ class Failover(ScriptedCluster):
     def run(self, operation: Any) -> Verified:
         session = session_of(self.cluster, Deadline(20.0, lambda: self.now_s))
         plan = operation.plan(observe(session, operation.wants()))
-        event = list(execute(plan, session, run_health_checks))[-1]
-        assert isinstance(event, Verified)
+        [event] = [event for event in execute(plan, session, run_health_checks) if isinstance(event, Verified)]
         return event
 
     def _topic(self, name: str) -> Any:
