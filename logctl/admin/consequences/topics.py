@@ -13,7 +13,6 @@ from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.topics.min_isr import tolerance_text
-from logctl.admin.topics.recent_batches import largest_batches
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
@@ -138,7 +137,11 @@ def of_batch_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
         if config.name == _MAX_BATCH and (limit_bytes := _number(wanted[entity] or inherited(config))) is not None
         if limit_bytes < (_number(config.value) or 0)
     }
-    largest = largest_batches(session.cluster, limits, session.deadline) if limits else {}
+    if not limits:
+        return
+    from logctl.admin.topics.recent_batches import largest_batches  # loads the compression codecs
+
+    largest = largest_batches(session.cluster, limits, session.deadline)
     for topic, batch_bytes in sorted(largest.items()):
         if batch_bytes > limits[topic]:
             message = (
