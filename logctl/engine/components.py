@@ -396,6 +396,7 @@ class NodeComponents:
             self._take_dynamic_settings(new)
         if old.quotas is not new.quotas:
             self.broker.client_quotas.configure(new.quotas)
+            self.broker.clients.begin_sample(now_ms)  # earlier traffic is no part of a throttled burst
         if self.settings.is_broker:
             self.replicas.apply(delta, now_ms)
             self.broker.log_ends.apply(delta)

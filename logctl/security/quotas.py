@@ -18,6 +18,8 @@ QuotaEntity = tuple[tuple[str, str | None], ...]
 CLIENT_ID: Final = "client-id"
 IP: Final = "ip"
 USER: Final = "user"
+ANONYMOUS: Final = "ANONYMOUS"
+"""The user of a client that has not logged in."""
 
 Names = Mapping[str, str]
 """The names of a client by their kinds, or the address of a connection."""

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from logctl.engine.broker import dispatch
 from logctl.engine.broker.authorization import FORBIDDEN, Authorization
+from logctl.engine.broker.client_table import ClientTable
 from logctl.engine.broker.component import Component, ComponentList
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.broker.groups.coordinator import GroupCoordinator
@@ -129,6 +130,7 @@ class Broker:
         self.outbox: list[tuple[Request[Any], Answer]] = []
         self.controller_tasks = ControllerTasks(metadata, settings, log_event)
         self.client_quotas = ClientQuotas(settings)
+        self.clients = ClientTable(metadata.clock())
         self.throttles = ReplicationQuotas(node_id, settings, lambda: self.metadata.image)
         self.log_ends = LogEndReporter(self)
         self.diverged_logs = DivergedLogs(replicas.new_id, log_event)

@@ -112,6 +112,7 @@ SERVED: Final = (
     20007,  # CheckReplica
     20008,  # DescribeBuild
     20009,  # DescribeShareWindows
+    20011,  # DescribeClients
 )
 
 SERVED_BY_CONTROLLER: Final = (

@@ -33,6 +33,7 @@ from functools import lru_cache
 from struct import Struct
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.broker.client_table import Meter
 from logctl.engine.broker.partitions.delayed_produce import DelayedResponse
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -80,6 +81,7 @@ class ProducePathEntry:
         "flexible",
         "head",
         "is_transactional",
+        "meter",
         "pack",
         "refuse",
         "replica",
@@ -91,6 +93,7 @@ class ProducePathEntry:
     def __init__(self, replica: Replica, acks: int, flexible: bool, head: bytes, tail: bytes) -> None:
         self.timeout_ms = 0
         self.is_transactional = False
+        self.meter = Meter()
         self.refuse: Refuse | None = None
         """Known once a response was delayed."""
         layout = _layout(len(head), len(tail))
@@ -194,15 +197,14 @@ class ProducePath:
     ) -> int:
         """Handle the frame in view[start:stop] if its prefix is known: GENERAL, ANSWERED, WAITS or OWES.
 
-        The answer (nothing for acks=0) and its doubt are added to the lists. One function on purpose: this runs once a
-        request, and a call less is several per cent of it.
+        The answer (nothing for acks=0) and its doubt are added to the lists. A further call would cost several percent.
         """
         versions, correlation_id = _HEADER.unpack_from(view, start)
         if versions != self._versions:
             return GENERAL
         try:
             position = start + self._fixed_bytes + view[start + self._varying]
-            entry = self._entries.get(bytes(view[start + 8 : position]))
+            entry = self._entries.get(view[start + 8 : position].tobytes())
             if entry is None:
                 return GENERAL
             if entry.flexible:
@@ -212,7 +214,7 @@ class ProducePath:
                 else:
                     length, position = uvarint(view, position)
                 end = position + length - 1
-                if end + 3 != stop or bytes(view[end:stop]) != _EMPTY_TAGS:
+                if end + 3 != stop or view[end:stop].tobytes() != _EMPTY_TAGS:
                     return GENERAL
             else:
                 end = position + 4 + _INT32.unpack_from(view, position)[0]
@@ -222,7 +224,7 @@ class ProducePath:
             replica, acks = entry.replica, entry.acks
             is_delayed = acks == -1 and replica.followers is not None
             if (
-                end - position < _BATCH_BYTES_MIN
+                (batch_bytes := end - position) < _BATCH_BYTES_MIN
                 or (view[position + 22] & _TRANSACTIONAL and not entry.continues_transaction(view, position))
                 or (is_delayed and entry.refuse is None)
             ):
@@ -232,6 +234,7 @@ class ProducePath:
             return GENERAL
         if appended.duplicate:
             return GENERAL
+        entry.meter.pending += batch_bytes
         if not acks:
             doubts.append(entry)
             answers.append(b"")
@@ -284,6 +287,8 @@ class ProducePath:
         entry = self._entries[prefix] = _entry(version, replica, request.body.acks, head)
         entry.timeout_ms = max(0, request.body.timeout_ms)
         entry.refuse = refuse
+        if request.peer.client is not None:
+            entry.meter = request.peer.client.produced[replica.topic]
         entry.is_transactional = bool(request.body.topic_data[0].partition_data[0].records[22] & _TRANSACTIONAL)
 
     def _drop_deleted(self) -> None:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 from logctl.engine.broker.refused_batches import RefusedBatches
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.client_table import TrackedClient
     from logctl.security.sasl.login_session import LoginSession
     from logctl.wire.schema import Message
 
@@ -66,6 +67,9 @@ class Peer:
     refused_batches: RefusedBatches = field(default_factory=RefusedBatches, compare=False)
     on_close: Callable[[int], None] | None = field(default=None, compare=False)
     """Called with the connection id when the connection closes while the node runs."""
+    client: TrackedClient | None = field(default=None, compare=False)
+    """Counts the traffic of the requests with `client_id`. None before the first request after the login."""
+    client_id: str | None = field(default=None, compare=False)
 
 
 VERIFICATION_LANE: Final = "verification"

@@ -425,7 +425,7 @@ class Connection:
                 self._place(request, fallback)
         self.stalled = self.unsent_bytes > self.server.limits.send_queue_max_bytes
         if request.throttle_ms:
-            throttle(self, request.throttle_ms)
+            throttle(self, request.throttle_ms, request.api_key)
 
     def _place(self, request: Request[Any], answer: Any) -> None:
         if isinstance(answer, AfterReplication):

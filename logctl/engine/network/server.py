@@ -49,6 +49,7 @@ if TYPE_CHECKING:
     from logctl.engine.log.log import Log
 
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
+_HANDSHAKES: Final = (17, 18, 36)  # SaslHandshake, ApiVersions and SaslAuthenticate
 _SWEEP_S: Final = 1.0
 _FETCH: Final = 1
 _WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36, 20005))
@@ -181,6 +182,7 @@ class Server:
     def forget(self, connection: Connection) -> None:
         """The connection is closed."""
         del self.connections[connection.peer.connection_id]
+        self.broker.clients.detach(connection.peer, self.now_ms, ends_pause=connection.throttled is not None)
         self.patience.pop(connection, None)
         self.buffers.done(connection)
         self.admission.quotas.left(connection.peer.host, connection.peer.listener)
@@ -439,6 +441,9 @@ class Server:
         """The broker's answer, or UNKNOWN_SERVER_ERROR after a fault of ours. None closes the connection."""
         if self.is_withdrawn and request.api_key not in _WITHOUT_METADATA:
             return None
+        peer = request.peer
+        if (peer.client is None or peer.client_id != request.client_id) and not peer.at_controller:
+            self._identify(request)
         started_ns = 0 if self.quotas.time is None else self.work_ns()
         try:
             answer = self.broker.handle(request, self.now_ms)
@@ -447,7 +452,7 @@ class Server:
             answer = server_error(request)
         except Exception:
             answer = self.failed(request)
-        is_from_client = not request.from_node and not request.peer.at_controller
+        is_from_client = not request.from_node and not peer.at_controller
         if request.api_key == _FETCH and is_from_client and isinstance(answer, Message):
             self._has_served_consumer = True
         else:
@@ -455,6 +460,13 @@ class Server:
         if self.quotas.time is not None and started_ns:
             count_time(self, request, self.quotas.time, self.work_ns() - started_ns, answer)
         return answer
+
+    def _identify(self, request: Request[Any]) -> None:
+        """Enter the sender into the table of clients, once its user and its software are known."""
+        connection = self.connections.get(request.peer.connection_id)
+        if connection is not None and request.api_key not in _HANDSHAKES:
+            self.broker.clients.attach(request.peer, request.client_id, self.now_ms)
+            connection.path.forget()
 
     def log_request(self, request: Request[Any]) -> bool:
         """Log the request if the level asks for that. Returns whether every request must take the general path."""
@@ -504,9 +516,13 @@ class Server:
         self.limits = self.admission.quotas.limits = limits
 
     def sweep(self) -> None:
-        """Close connections that are idle, or have not completed a request in time."""
+        """Close connections that are idle, or have not completed a request in time, and sample the clients' traffic."""
         now_ms = self.now_ms = self.clock()
         self.admission.sweep(now_ms)
+        if reduced := self.broker.clients.sweep(now_ms):
+            for connection in self.connections.values():
+                if connection.peer.client in reduced:
+                    connection.path.forget()
         self._notices.tick(now_ms)
         if self._has_served_consumer and self.ticking:
             self._deadlines_differ = True

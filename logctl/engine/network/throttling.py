@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from logctl.engine.network.connection import Connection
     from logctl.engine.network.server import Server
 
+_PRODUCE: Final = 0
+_FETCHES: Final = (1, 78)  # Fetch and ShareFetch
 _PERCENT_PER_NS: Final = 100 / 1e9
 _REFUSED_MAX: Final = 200
 """Refused connections that are open at the same time; each takes a descriptor."""
@@ -41,10 +43,10 @@ def count_produced(connection: Connection, table: QuotaTable[QuotaUsage], size: 
     """Count the produce requests of a chunk that took the short way, all at once. The last response has the pause."""
     now_ms = connection.server.now_ms
     usage = table.usage(connection.peer, connection.path.client_id, now_ms)
-    pause_ms = usage.record(size, now_ms) if usage is not None else 0
-    if pause_ms:
+    if usage is not None and (pause_ms := usage.record(size, now_ms)):
+        usage.note_pause(pause_ms, now_ms)
         throttle_last(connection.new, connection.doubts, pause_ms)
-        throttle(connection, pause_ms)
+        throttle(connection, pause_ms, _PRODUCE)
 
 
 def count_quick_time(connection: Connection, table: QuotaTable[QuotaUsage], started_ns: int) -> None:
@@ -54,7 +56,7 @@ def count_quick_time(connection: Connection, table: QuotaTable[QuotaUsage], star
     pause_ms = 0 if usage is None else _count_time(server, usage, uncounted_ns(server) - started_ns)
     if pause_ms:
         throttle_last(connection.new, connection.doubts, pause_ms)
-        throttle(connection, pause_ms)
+        throttle(connection, pause_ms, _PRODUCE)
 
 
 def count_time(server: Server, request: Request[Any], table: QuotaTable[QuotaUsage], used_ns: int, answer: Any) -> None:
@@ -76,11 +78,14 @@ def _count_time(server: Server, usage: QuotaUsage, used_ns: int) -> int:
     return min(pause_ms, server.quotas.time_pause_max_ms)
 
 
-def throttle(connection: Connection, pause_ms: int) -> None:
+def throttle(connection: Connection, pause_ms: int, api_key: int) -> None:
     """Read nothing more from the client until the pause is over, or a longer one that began before."""
     loop, pause_s = connection.server.loop, pause_ms / 1000
     connection.server.metrics.throttles += 1
     connection.server.metrics.throttled_ms += pause_ms
+    if (client := connection.peer.client) is not None:
+        flow = client.produced if api_key == _PRODUCE else client.fetched if api_key in _FETCHES else None
+        connection.server.broker.clients.note_pause(client, flow, pause_ms, connection.server.now_ms)
     if connection.throttled is not None:
         if connection.throttled.when() >= loop.time() + pause_s:
             return

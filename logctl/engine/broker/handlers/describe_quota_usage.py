@@ -34,7 +34,7 @@ def handle(broker: Broker, request: Request[DescribeQuotaUsageRequest], now_ms: 
     names = client(body.user or "", body.client_id or "") if body.ip is None else address(body.ip)
     return DescribeQuotaUsageResponse(
         usages=[
-            QuotaUsageData(key, usage.limit, usage.per_second(now_ms), usage.pause_ms(now_ms))
+            QuotaUsageData(key, usage.limit, usage.per_second(now_ms), usage.pause_left_ms(now_ms))
             for key, usage in broker.client_quotas.used(names)
         ]
     )

@@ -165,6 +165,8 @@ class Fetching:
             self._max_bytes = min(self._max_bytes, max(1, int(self._usage.per_sample)))
         self._min_bytes = min(request.body.min_bytes, self._max_bytes)
         self._results: list[Read] = []
+        self._consumed: list[tuple[str, int]] = []
+        """The topic and the bytes of each partition with records for a consumer."""
         self._bytes = 0
         self._throttled_bytes = 0
         self._full = 0
@@ -182,7 +184,7 @@ class Fetching:
 
     def read(self) -> None:
         """Read every partition again that may have something new."""
-        self._results, self.replicas = [], []
+        self._results, self.replicas, self._consumed = [], [], []
         self._bytes = self._throttled_bytes = self._full = 0
         self._urgent = self.awaits_remote = False
         for wanted in self._context.wanted:
@@ -210,6 +212,9 @@ class Fetching:
             return FetchResponse(error_code=error.code)
         if (traffic := self.broker.appends.traffic) is not None:
             traffic.fetched(self.broker.image, self._results, by_follower=self.follower != _NOT_A_REPLICA)
+        if (client := self.request.peer.client) is not None:
+            for topic, size_bytes in self._consumed:
+                client.fetched[topic].pending += size_bytes
         if self._throttled_bytes:
             self.broker.throttles.leader.record(self._throttled_bytes, now_ms)
         topics: dict[str | bytes, FetchableTopicResponse] = {}
@@ -233,10 +238,11 @@ class Fetching:
             return False
         pause_ms = usage.pause_ms(now_ms, self._bytes)
         self.request.throttle_ms = pause_ms
-        if pause_ms and (self._bytes <= usage.allowance or usage.pause_ms(now_ms)):
-            return True
-        usage.record(self._bytes, now_ms)
-        return False
+        is_withheld = pause_ms > 0 and (self._bytes <= usage.allowance or usage.pause_ms(now_ms) > 0)
+        if not is_withheld:
+            usage.record(self._bytes, now_ms)
+        usage.note_pause(pause_ms, now_ms)
+        return is_withheld
 
     def _read(self, wanted: CachedPartition) -> PartitionData:
         asked = wanted.asked
@@ -283,6 +289,7 @@ class Fetching:
         if committed and aborted is None:
             return _partition_data(replica, asked.partition, stable, [], None)
         self._bytes += found.length
+        self._consumed.append((replica.topic, found.length))
         return _partition_data(replica, asked.partition, stable, aborted, found)
 
     def _read_remote(self, asked: FetchPartition, replica: Replica, stable: int, committed: bool) -> PartitionData:
@@ -306,6 +313,7 @@ class Fetching:
         self.awaits_remote |= found is None
         if records is not None:
             self._bytes += records.length
+            self._consumed.append((replica.topic, records.length))
             self._urgent = True  # the rest of a block may be less than the client waits for
         listed = [AbortedTransaction(one.producer_id, one.first_offset) for one in aborted] if committed else None
         return _partition_data(replica, asked.partition, stable, listed, records)

@@ -338,6 +338,8 @@ def _produce(
 def _append(
     broker: Broker, request: Request[ProduceRequest], replica: Replica, data: PartitionProduceData, now_ms: int
 ) -> ProduceOutcome:
+    if (client := request.peer.client) is not None:
+        client.produced[replica.topic].pending += len(data.records)
     try:
         appended = replica.append(data.records, request.body.acks, now_ms)
     except DiskFault as fault:

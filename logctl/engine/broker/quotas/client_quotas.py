@@ -138,6 +138,7 @@ class ClientQuotas:
         usage = None if self.produce is None else self.produce.usage(request.peer, request.client_id, now_ms)
         if usage is not None:
             request.throttle_ms = usage.record(request.size, now_ms)
+            usage.note_pause(request.throttle_ms, now_ms)
 
     def of_fetch(self, request: Request[Any], now_ms: int) -> QuotaUsage | None:
         """Where the answer to a fetch is counted. Replicas are copied under limits of their own."""

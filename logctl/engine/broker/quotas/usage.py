@@ -20,13 +20,15 @@ _PAUSE_MAX_MS: Final = 2**31 - 1
 class QuotaUsage:
     """The use of one client, or of all clients that share a limit. `limit` is per second, times are in ms."""
 
-    __slots__ = ("_count", "_newest", "_sample_ms", "_samples", "allowance", "limit", "per_sample", "total")
+    __slots__ = ("_count", "_newest", "_pause", "_sample_ms", "_samples", "allowance", "limit", "per_sample", "total")
 
     def __init__(self, limit: float, samples: int, sample_ms: int) -> None:
         self._samples: deque[list[float]] = deque()
         self._newest: list[float] = [-sample_ms, 0]
         self._count = samples
         self._sample_ms = sample_ms
+        self._pause = (0, 0.0)
+        """The end of the last pause, and the rate at its start."""
         self.total = 0.0
         self.change_limit(limit)
 
@@ -52,8 +54,21 @@ class QuotaUsage:
         pause_ms = round((self.total + more) * 1000 / self.limit) - self._window_ms(now_ms)
         return min(max(0, pause_ms), _PAUSE_MAX_MS)
 
+    def note_pause(self, pause_ms: int, now_ms: int) -> None:
+        """Record a pause that a client was given, for reports: a long pause outlasts the samples that caused it."""
+        if pause_ms:
+            self._pause = now_ms + pause_ms, self._sampled_rate(now_ms)
+
+    def pause_left_ms(self, now_ms: int) -> int:
+        """Return the rest of the present pause, or else the pause that a request would get now."""
+        return max(0, self._pause[0] - now_ms) or self.pause_ms(now_ms)
+
     def per_second(self, now_ms: int) -> float:
-        """The rate that is compared with the limit."""
+        """Return the rate that is compared with the limit; during a pause, at least the rate that caused the pause."""
+        end_ms, rate = self._pause
+        return max(self._sampled_rate(now_ms), rate if now_ms < end_ms else 0.0)
+
+    def _sampled_rate(self, now_ms: int) -> float:
         self._forget(now_ms)
         return self.total * 1000 / self._window_ms(now_ms)
 

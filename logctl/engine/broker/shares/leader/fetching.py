@@ -119,6 +119,7 @@ class ShareFetching:
         if ready and (is_due or min_bytes == 1 or self._has_bytes(ready, rules, is_committed, min_bytes)):
             if self._usage is not None and (pause_ms := self._usage.pause_ms(now_ms)):
                 self.request.throttle_ms = pause_ms
+                self._usage.note_pause(pause_ms, now_ms)
                 return True
             self._acquire(ready, rules, is_committed, now_ms)
         return self._is_urgent or self._sent_bytes > 0 or (is_due and not self._least_wait_ms)
@@ -176,6 +177,8 @@ class ShareFetching:
                 self._results[name] = PartitionData(name[1], records=records, acquired_records=ranges)
                 self._sent_bytes += records.length
                 partition = self._partitions[name]
+                if (client := self.request.peer.client) is not None:
+                    client.fetched[partition.replica.topic].pending += records.length
                 for first, last, count in deliveries:
                     size = last - first + 1
                     missing -= size
@@ -242,6 +245,7 @@ class ShareFetching:
                 traffic[name[0]].bytes_out += len(result.records)
         if self._usage is not None and self._sent_bytes:
             self.request.throttle_ms = self._usage.record(self._sent_bytes, now_ms)
+            self._usage.note_pause(self.request.throttle_ms, now_ms)
         pause_for_request_quota(self._broker, self.request, now_ms)
 
 
