@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common.errors import LogctlError
@@ -43,6 +43,37 @@ def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None
     if not lists or None in lists:
         return None
     return sorted({name.strip().upper() for names in lists if names for name in names.split(",")})
+
+
+class QuotaSettings(NamedTuple):
+    """`is_anonymous`: it is certain that no client has a user. `window_s`: the time over which a rate is measured."""
+
+    is_anonymous: bool
+    window_s: int
+
+
+def read_quota_settings(cluster: Cluster, deadline: Deadline) -> QuotaSettings:
+    """Return the settings of one broker that decide what a quota does; Kafka's defaults if they are not shown."""
+    settings = _broker_settings(cluster, deadline, None) or {}
+    samples, sample_s = settings.get("quota.window.num") or 11, settings.get("quota.window.size.seconds") or 1
+    return QuotaSettings(lacks_logins(settings), max(1, int(samples) - 1) * int(sample_s))
+
+
+def lacks_logins(settings: Mapping[str, str | None]) -> bool:
+    """Return whether a broker's settings prove that none of its listeners for clients identifies a user."""
+
+    def entries(name: str) -> list[str]:
+        return [entry.strip().upper() for entry in (settings.get(name) or "").split(",") if entry.strip()]
+
+    def values(name: str) -> set[str | None]:
+        """Return the general value, if there is one, and the values of single listeners; None for a hidden value."""
+        return {value for key, value in settings.items() if key.endswith(f".{name}") or (key == name and value)}
+
+    protocols = dict(entry.partition(":")[::2] for entry in entries("listener.security.protocol.map"))
+    names = {entry.partition(":")[0] for entry in entries("listeners")} - {*entries("controller.listener.names")}
+    anonymous = ("PLAINTEXT", "SSL") if values("ssl.client.auth") == {"none"} else ("PLAINTEXT",)
+    is_usual = all((name or "").endswith(".DefaultKafkaPrincipalBuilder") for name in values("principal.builder.class"))
+    return bool(names) and is_usual and all(protocols.get(name, name) in anonymous for name in names)
 
 
 def _broker_settings(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None) -> dict[str, str | None] | None:

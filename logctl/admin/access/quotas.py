@@ -140,6 +140,12 @@ def parts_of(
     return parts
 
 
+def subject_arguments(subject: Subject) -> dict[str, Any]:
+    """Return the arguments of `quota set` and `quota unset` that name the subject."""
+    flags = ((kind.removesuffix("-id"), name) for kind, name in subject.parts)
+    return dict((f"{flag}_defaults", True) if name is None else (flag, name) for flag, name in flags)
+
+
 def subject_of(parts: Iterable[tuple[str, str | None]]) -> Subject:
     """Return the subject of a change. Raises UsageError."""
     subject = Subject(in_order(parts))
@@ -201,6 +207,12 @@ def _size(value: float) -> str:
         if value >= size:
             return f"{value / size:.4g} {unit}"
     return f"{value:g} B"
+
+
+def typed_limit(key: str, value: float) -> str:
+    """Format a limit exactly, as a command takes it: in the largest unit that divides it."""
+    units = (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)) if key.endswith("byte_rate") else ()
+    return next((f"{exact(value / size)}{unit}" for unit, size in units if value % size == 0), str(exact(value)))
 
 
 def exact(value: float) -> int | float:
@@ -278,8 +290,9 @@ class ChangeQuota(NamedTuple):
         title = f"change the quota of {self.subject.phrase}"
         needed = {key: value for key, value in self.changes.items() if limits.get(key) != value}
         notes = tuple(self._already(key) for key in self.changes if key not in needed)
+        aims = _aims([self])
         if not needed:
-            return Plan(title, notes=notes, cluster_id=cluster_id)
+            return Plan(title, notes=notes, cluster_id=cluster_id, aims=aims)
         needed = {key: None if value is None else exact(value) for key, value in needed.items()}
         before = {key: exact(limits[key]) if key in limits else None for key in needed}
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
@@ -294,6 +307,7 @@ class ChangeQuota(NamedTuple):
             warnings=doubts,
             cluster_id=cluster_id,
             wants=SnapshotRequest(resources=(self.subject.resource,)),
+            aims=aims,
         )
 
     def _already(self, key: str) -> str:
@@ -313,6 +327,16 @@ class ChangeQuota(NamedTuple):
         sentence = f"{_limits_text(needed)} for {self.subject.phrase}"
         arguments = QuotaArguments(entity=entity, limits=dict(needed))
         return Step("quota.change", sentence, arguments, _risk(needed), (self.subject.resource,), undo)
+
+
+def _aims(requests: Iterable[ChangeQuota]) -> dict[str, Any]:
+    """Return the limits that were asked for, also those that need no step, for `Plan.aims`."""
+    wanted = [
+        QuotaArguments(entity=subject.entity(), limits=dict(limits))
+        for subject, limits in requests
+        if any(limits.values())
+    ]
+    return {"quota": {"quotas": wanted}} if wanted else {}
 
 
 def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
@@ -349,6 +373,7 @@ class ImportQuotas(NamedTuple):
             warnings=tuple(warning for plan in plans for warning in plan.warnings),
             cluster_id=snapshot.cluster_id,
             wants=SnapshotRequest(resources=tuple(change.resource for change in changes)),
+            aims=_aims(wanted),
         )
 
 
@@ -376,8 +401,7 @@ def _limits_text(limits: Mapping[str, float | None]) -> str:
 
 def _figure(key: str, value: float) -> str:
     limit = LIMITS.get(key)
-    number = f" ({exact(value)})" if limit is not None and limit.unit == "bytes" and not is_small_rate(value) else ""
-    return f"{limit_text(key, value)}{number}" + (f" {limit.each}" if limit is not None else "")
+    return limit_text(key, value) + (f" {limit.each}" if limit is not None else "")
 
 
 def change(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:

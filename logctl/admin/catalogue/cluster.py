@@ -1,16 +1,17 @@
-"""Show a cluster's health, metadata quorum, features and APIs; change features and voters."""
+"""Show a cluster's health, clients, metadata quorum, features and APIs; change features and voters."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
-from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, SnapshotFact, read
+from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.causes.listing import HEALTH, folded, health_item
 from logctl.admin.causes.model import SERVICE_KINDS, Cause
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.clients.listing import CLIENTS, ListedClient
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.nodes.cluster_listing import (
     API_VERSIONS,
@@ -245,6 +246,39 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
             awaited = f"health problems to clear ({len(report.findings)} found)" if report else "the cluster to respond"
             show(f"waiting for {awaited}, {session.deadline.left_s:.0f} s left")
             backoff.pause(session.deadline)
+
+
+def _clients_caveat(entries: list[ListedClient]) -> str:
+    is_measured = entries and all(entry["connections"] is not None for entry in entries)
+    return "" if is_measured else "the fact `clients` is incomplete: a broker does not report its clients"
+
+
+@read(
+    CLIENTS,
+    example="--topic orders",
+    watch=Repeat(),
+    fact=RowsFact("clients", ListedClient, reserved=False, caveat=_clients_caveat),
+)
+def clients(
+    session: Session,
+    *,
+    topic: Annotated[str | None, Argument("Show only the traffic of this topic, writers first.", "TOPIC")] = None,
+    user: Annotated[str | None, Argument("Show only the clients of this user.", "NAME")] = None,
+    client: Annotated[str | None, Argument("Show only the clients with this id.", "ID", also=("--client-id",))] = None,
+) -> Poll:
+    """Show who writes and reads how much, and who is throttled, busiest first.
+
+    IN and OUT are the bytes that a client produced and fetched in about the last ten seconds, and THROTTLED is the part
+    of that time for which a quota paused the client. Only logctl nodes report these figures. Other clusters show the
+    members of groups, and idempotent producers with their records a second.
+    """
+    from logctl.admin.clients.monitor import ClientMonitor
+    from logctl.client.admin.clients import ClientFilter
+    from logctl.client.names import check_name
+
+    if topic is not None:
+        check_name(topic)
+    return ClientMonitor(ClientFilter(topic, user, client)).look
 
 
 class QuorumFacts(TypedDict):

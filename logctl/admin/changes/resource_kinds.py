@@ -115,6 +115,7 @@ _KAFKA: Final = (
         "observe_quotas",
         shown_by="quota list",
         consequences=_assessors("quotas:of_quotas"),
+        check_aim="logctl.admin.consequences.quotas:check_quotas",
     ),
     ResourceKind("setting-names", observe="logctl.admin.configs.setting_names:observe_setting_names"),
     ResourceKind(

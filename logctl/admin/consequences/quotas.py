@@ -2,50 +2,80 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain
 from typing import Any, Final
 
 from logctl.admin.access.quotas import LIMITS, Subject, in_order, limit_text, list_quotas, subject_from
 from logctl.admin.changes.consequence import Consequence, Severity, note, warning
+from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.principals import unknown_users
+from logctl.admin.consequences.quota_check import QuotaCheck
+from logctl.admin.consequences.quota_reach import UNNAMED, QuotaLimits
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 
 _SHOWN: Final = 5
 _NOUNS: Final = {USER: "user", CLIENT_ID: "client id", IP: "IP address"}
-_UNNAMED: Final = "\0"
-"""Stands for a user, client id or address that no quota names."""
 
-_Quotas = Mapping[Subject, Mapping[str, float]]
+_Changes = dict[Subject, dict[str, float | None]]
 
 
 def of_quotas(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield the scope of each changed quota among the quotas that the plan leaves."""
-    changed: dict[Subject, dict[str, float | None]] = {}
-    for step in plan.steps:
-        if step.action == "quota.change":
-            changed.setdefault(subject_from(step.arguments["entity"]), {}).update(step.arguments["limits"])
-    if not changed:
+    """Yield the scope of each changed quota among the quotas that the plan leaves, and the clients that it slows."""
+    if not (changed := _changes(plan)):
         return
+    quotas = _quotas_after(changed, session)
+    brokers = len(session.cluster.refresh(session.deadline).brokers)
+    limited = [subject for subject, limits in changed.items() if any(limits.values())]
+    yield from (_of_all_producers(subject) for subject in limited if _limits_all_producers(subject, changed[subject]))
+    check = QuotaCheck(session, changed, quotas)
+    yield from check.obstacles.values()
+    shown = list(changed)[:_SHOWN]
+    for subject in shown:
+        rows = quota_rows(subject, changed[subject], quotas, brokers, is_alone=len(changed) == 1)
+        yield from (row for row in rows if row.fields.get("limit") not in check.ineffective(subject))
+    if rest := [str(subject) for subject in list(changed)[_SHOWN:]]:
+        yield note("more-quotas-changed", f"the plan also changes the quotas of {listed(rest)}", entities=rest)
+    users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
+    yield from unknown_users(plan, session, users)
+    yield from chain(check.stopped_consumers(), check.traffic(shown), check.absences())
+
+
+def check_quotas(plan: Plan, session: Session) -> Iterator[Remains]:
+    """Yield why a quota that was asked for limits no client, or stops a consumer. An absent client is only noted."""
+    asked = _changes(plan, plan.aims.get("quota", {}).get("quotas", ()))
+    if not any(any(limits.values()) for limits in asked.values()):
+        return
+    check = QuotaCheck(session, asked, _quotas_after(asked, session))
+    yield from map(Remains, check.obstacles.values())
+    previewed = {entry.kind for entry in plan.consequences or ()}
+    for entry in (entry for entry in chain(check.stopped_consumers(), check.absences()) if entry.kind not in previewed):
+        if entry.severity is Severity.WARNING:
+            yield Remains(entry)
+        else:
+            session.front_end.note(entry.message)
+
+
+def _changes(plan: Plan, others: Iterable[Mapping[str, Any]] = ()) -> _Changes:
+    changed: _Changes = {}
+    for arguments in (*others, *(step.arguments for step in plan.steps if step.action == "quota.change")):
+        changed.setdefault(subject_from(arguments["entity"]), {}).update(arguments["limits"])
+    return changed
+
+
+def _quotas_after(changed: _Changes, session: Session) -> QuotaLimits:
     quotas = {quota.subject: quota.limits for quota in list_quotas(session.cluster, session.deadline)}
     for subject, limits in changed.items():
         merged = {**quotas.get(subject, {}), **limits}
         quotas[subject] = {key: value for key, value in merged.items() if value is not None}
-    brokers = len(session.cluster.refresh(session.deadline).brokers)
-    for subject in list(changed)[:_SHOWN]:
-        yield from quota_rows(subject, changed[subject], quotas, brokers, is_alone=len(changed) == 1)
-    if rest := [str(subject) for subject in list(changed)[_SHOWN:]]:
-        yield note("more-quotas-changed", f"the plan also changes the quotas of {listed(rest)}", entities=rest)
-    limited = [subject for subject, limits in changed.items() if any(limits.values())]
-    yield from (_of_all_producers(subject) for subject in limited if _limits_all_producers(subject, changed[subject]))
-    users = [name for subject in limited for kind, name in subject.parts if kind == USER and name is not None]
-    yield from unknown_users(plan, session, users)
+    return quotas
 
 
 def quota_rows(
-    subject: Subject, limits: Mapping[str, float | None], quotas: _Quotas, brokers: int, *, is_alone: bool = True
+    subject: Subject, limits: Mapping[str, float | None], quotas: QuotaLimits, brokers: int, *, is_alone: bool = True
 ) -> Iterator[Consequence]:
     """Yield the rows of one changed quota. `quotas`: all quotas after the change. `is_alone`: the plan changes no other
     quota, so the rows need not name their quota."""
@@ -83,7 +113,7 @@ def _scope_text(subject: Subject) -> str:
     return f"all {'connections from' if subject.parts[0][0] == IP else 'clients of'} {named} together"
 
 
-def _rivals(subject: Subject, key: str, quotas: _Quotas) -> tuple[list[Subject], list[Subject]]:
+def _rivals(subject: Subject, key: str, quotas: QuotaLimits) -> tuple[list[Subject], list[Subject]]:
     """Return the quotas with this limit that share clients with the subject: those that win over it, and those that
     would apply without it, the strongest first."""
     rivals = [other for other, limits in quotas.items() if key in limits and other != subject]
@@ -109,13 +139,13 @@ def _includes(outer: Subject, inner: Subject) -> bool:
 
 def _rank(subject: Subject) -> int:
     """Return the subject's place in the order of precedence; the lowest wins."""
-    names = address(_UNNAMED) if subject.parts[0][0] == IP else client(_UNNAMED, _UNNAMED)
-    shape: QuotaEntity = tuple((kind, None if name is None else _UNNAMED) for kind, name in subject.parts)
+    names = address(UNNAMED) if subject.parts[0][0] == IP else client(UNNAMED, UNNAMED)
+    shape: QuotaEntity = tuple((kind, None if name is None else UNNAMED) for kind, name in subject.parts)
     order = [in_order(entity) for entity in precedence(names)]
     return order.index(shape) if shape in order else len(order)
 
 
-def _others_text(others: list[Subject], key: str, quotas: _Quotas) -> str:
+def _others_text(others: list[Subject], key: str, quotas: QuotaLimits) -> str:
     limits = listed(f"{other.phrase} ({limit_text(key, quotas[other][key])})" for other in others)
     return limits and f"{key} of {limits}"
 

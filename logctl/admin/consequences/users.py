@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.acls import list_rules
-from logctl.admin.access.quotas import Quota, list_quotas, subject_from
+from logctl.admin.access.quotas import Quota, list_quotas, subject_arguments, subject_from
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
@@ -135,8 +135,4 @@ def _remaining(plan: Plan, quotas: Sequence[Quota]) -> Iterator[Quota]:
 
 
 def _unset(quota: Quota) -> str:
-    arguments: dict[str, object] = {"limits": list(quota.limits)}
-    for kind, name in quota.subject.parts:
-        flag = kind.removesuffix("-id")
-        arguments |= {f"{flag}_defaults": True} if name is None else {flag: name}
-    return find("quota", "unset").command_line(arguments)
+    return find("quota", "unset").command_line({"limits": list(quota.limits), **subject_arguments(quota.subject)})

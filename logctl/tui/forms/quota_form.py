@@ -12,6 +12,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.members import members_of
+from logctl.admin.listings.units import rate_text
 from logctl.admin.wording import listed
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
@@ -51,7 +52,8 @@ def _client_ids(kind: str, name: str, session: Session) -> list[str]:
 
 class QuotaForm(HandMadeForm):
     """Emptying a limit that the form was opened with removes that limit. Kafka has no quotas of topics and groups: a
-    form that is given a `topic` or a `group` offers the client ids of its consumers."""
+    form that is given a `topic` or a `group` offers the client ids of its consumers. `rates` has a selected client's
+    present use of each limit."""
 
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         self._given_limits = named_values(texts_of(given.get("limits")))
@@ -64,6 +66,9 @@ class QuotaForm(HandMadeForm):
         has_entity = any(values[name] is not None for name in _ENTITIES)
         self.title = "Edit quota" if self._given_limits else "New quota"
         self.first_field = next(iter(self._given_limits or self._limits(values))) if has_entity else "user"
+        self._rates: Mapping[str, float | None] = given.get("rates") or {}
+        if self._rates:
+            self.title, self.first_field = "Limit a client", max(self._rates, key=lambda key: self._rates[key] or 0)
         if self._origin and not has_entity:
             self.title, self.first_field = f"New quota for clients of {' '.join(self._origin)}", "client"
         return values | {name: self._given_limits.get(name) for name in LIMIT_LABELS}
@@ -109,6 +114,8 @@ class QuotaForm(HandMadeForm):
             limit = LIMITS[name]
             about = f"{limit.meaning[0].upper()}{limit.meaning[1:]}, {limit.each}: {_EXAMPLES.get(limit.unit, '5')}."
             note = [(f"now {limit_text(name, current[name])}", MUTED)] if name in current else []
+            if rate := self._rates.get(name):
+                note.append((f"{', ' if note else ''}uses {rate_text(rate)}", MUTED))
             empty = "remove" if name in self._given_limits else "unchanged" if name in current else "no limit"
             fields.append(
                 FormField(name, label, help=about, placeholder=empty, note=note, is_hidden=name not in limits)

@@ -73,6 +73,7 @@ def _topic(name: str, store: ReadingStore) -> SubjectState:
     lag, row = readers.sources()[0], store.item(summary.name, name)
     values = {
         "topics.readers": _unread(store, lag) or _readers(readers.items(), store.value(lag.name).errors),
+        "topics.clients": _joined("who writes and reads how much"),
         "topics.grant": _lacking(store, ACLS) or _topic_access(TopicAclsView(store, name).items()),
         "topics.acls": _lacking(store, ACLS) or _joined(counted(len(TopicAclsView(store, name).items()), "ACL")),
     }

@@ -9,18 +9,17 @@ from logctl.admin.access.quota_listing import LIMIT_OF_COLUMN
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.optional import OptionalView, optional_source
-from logctl.tui.view import Detail
+from logctl.tui.view import Detail, Page
 from logctl.tui.widgets.columns import MUTED, WARNING, TableColumn
 from logctl.tui.widgets.styled import Line, labelled, wrapped
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
-_ARGUMENTS: Final = {"user": "user", "client-id": "client", "ip": "ip"}
-"""Part of an entity -> the argument that names it; that of the default ends in `_defaults`."""
 _NOUNS: Final = {"client-id": "client id", "ip": "IP address"}
 _NEARLY_FULL: Final = 0.9
 
+QUOTA_PAGES: Final = (Page("Quotas", "quotas"), Page("Clients", "clients"))
 QUOTAS: Final = optional_source("quotas", "DescribeClientQuotas", 10.0, "quota list")
 
 
@@ -40,23 +39,15 @@ _USE: Final = PolledSource("use of quotas", 3.0, _read_use, of_window=True)
 
 
 def _whose(item: Item) -> dict[str, Any]:
-    found: dict[str, Any] = {}
-    for part in item["entity"]:
-        argument = _ARGUMENTS[part["type"]]
-        found |= {f"{argument}_defaults": True} if part["name"] is None else {argument: part["name"]}
-    return found
+    from logctl.admin.access.quotas import subject_arguments, subject_from
+
+    return subject_arguments(subject_from(item["entity"]))
 
 
 def _edit(items: Sequence[Item]) -> Mapping[str, Any]:
-    return {**_whose(items[0]), "limits": {name: _typed(name, value) for name, value in items[0]["limits"].items()}}
+    from logctl.admin.access.quotas import typed_limit
 
-
-def _typed(name: str, value: float) -> str:
-    """The exact limit, in the largest unit that divides it."""
-    from logctl.admin.access.quotas import exact
-
-    units = (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)) if name.endswith("byte_rate") else ()
-    return next((f"{exact(value / size)}{unit}" for unit, size in units if value % size == 0), str(exact(value)))
+    return {**_whose(items[0]), "limits": {key: typed_limit(key, value) for key, value in items[0]["limits"].items()}}
 
 
 def limits_of(quota: Item) -> list[tuple[str, Line]]:
@@ -104,6 +95,9 @@ class QuotasView(OptionalView):
     def sources(self) -> Sequence[PolledSource]:
         return QUOTAS, _USE
 
+    def pages(self) -> Sequence[Page]:
+        return QUOTA_PAGES
+
     def columns(self) -> Sequence[TableColumn]:
         name, *limits = super().columns()
         return [name, *map(self._with_use, limits)]
@@ -136,7 +130,10 @@ class QuotasView(OptionalView):
         return Detail(item["name"], [*labelled(list(limits.items()), width), *wrapped([(_scope(item), MUTED)], width)])
 
     def notice(self) -> str:
-        return self.store.fact(QUOTAS.name, "lacking") or "there are no quotas; press n to set a quota"
+        return (
+            self.store.fact(QUOTAS.name, "lacking")
+            or "there are no quotas; press n to set a quota, or tab to see the clients"
+        )
 
 
 VIEW = QuotasView

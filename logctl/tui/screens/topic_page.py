@@ -24,7 +24,7 @@ FAULTS: Final = {"offline": "offline", "under_min_isr": "under min ISR", "under_
 """The worst first."""
 _PAGES: Final = (
     ("Records", "messages"), ("Partitions", "partitions"), ("Groups", "readers"), ("Settings", "configs"),
-    ("ACLs", "topic-acls"),
+    ("ACLs", "topic-acls"), ("Clients", "clients"),
 )  # fmt: skip
 
 

@@ -105,6 +105,7 @@ class Topics(ResourceView):
         opens("topics.messages", "Records", "messages", "enter|m"),
         changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
         opens("topics.readers", "Readers", "readers", "l"),
+        opens("topics.clients", "Clients", "clients", "W"),
         changes("topics.move", "Move", ("reassign", "execute"), names("topic"), "M"),
         changes("topics.retention", "Retention", ("topic", "alter"), _to_alter("config"), takes=ONE),
         changes("topics.trigger", "Compact now", ("compact", "trigger"), to_compact, "X", hint=False, review=True),

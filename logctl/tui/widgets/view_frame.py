@@ -18,7 +18,7 @@ from logctl.tui.widgets.styled import Line, Span, width_of
 from logctl.tui.widgets.tab_line import page_tabs
 from logctl.tui.widgets.table import ItemTable
 
-_READ_SETTINGS: Final = ("configs", "compaction", "quotas")
+_READ_SETTINGS: Final = ("configs", "compaction", "quotas", "clients")
 """The views whose rows need the describe-configs permission."""
 _BORDER_LINES: Final = 2
 _BORDER_CELLS: Final = 4

@@ -78,6 +78,25 @@ def test_the_quota_form_of_a_group_or_topic_offers_the_client_ids_of_its_consume
         consumer.close()
 
 
+def test_the_writer_of_a_topic_is_found_and_limited_and_the_limit_undone(node):
+    run(node, "record produce orders -X client.id=flood", b"x" * 200_000)
+    with dashboard(node.address, "topics", size=SMALL) as dash:
+        dash.wait_for("orders")
+        for keys, shown in (
+            ("W", "flood"),
+            (["/", *"flood", "enter", "L"], "Limit a client"),
+            ("1MiB", "flood on 127.0.0.1"),
+            (["enter"], "y go ahead"),
+            ("y", ": done"),
+            (["escape"], "producer_byte_rate 1 MiB/s of client-id flood"),
+            ("u", "y go ahead"),
+            ("y", ": done"),
+        ):
+            dash.press(*keys)
+            dash.wait_for(shown)
+    assert "flood" not in run(node, "quota list")
+
+
 def test_a_quota_is_shown_beside_its_use_and_a_default_without(node):
     run(node, "quota set producer_byte_rate=1KiB --client nightly -y")
     run(node, "quota set producer_byte_rate=1GiB --client-defaults -y")

@@ -55,17 +55,18 @@ def test_faults_are_the_last_column_to_be_left_out(node, width):
 
 
 def test_the_pages_of_a_topic_follow_each_other_below_its_summary(node):
+    screens = {}
     with dashboard(node.address, "topics", size=(80, 24)) as dash:
         dash.wait_for("orders")
         dash.press("down", "enter")
-        for text in ("order-1199", "0 to 1,199", "1,196", "1.0 GiB (1073741824)", "User:shop"):
+        for text in ("order-1199", "0 to 1,199", "1,196", "1.0 GiB (1073741824)", "User:shop", "THROTTLED"):
             dash.wait_for("1,200 records")
             if "GiB" in text:
                 dash.burst("/", *"segment.bytes", "enter")
-            screen = dash.wait_for(text)
+            screens[text] = dash.wait_for(text)
             dash.press("tab")
         dash.wait_for("order-1199")
-    applying = re.findall(r"(User:\w+) +allow +\w+ +(\w+ \w+)", screen)
+    applying = re.findall(r"(User:\w+) +allow +\w+ +(\w+ \w+)", screens["User:shop"])
     assert applying == [("User:ANONYMOUS", "topics with"), ("User:audit", "all topics"), ("User:shop", "this topic")]
 
 

@@ -103,7 +103,7 @@ def test_a_plan_file_is_refused_after_another_change(logctl: Logctl, fresh: Fres
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 1048576}})
     path = tmp_path / "quotas.json"
     path.write_bytes(logctl("quota", "export", "-o", "json").data)
-    assert "nothing to do" in logctl("quota", "import", str(path)).err
+    assert "nothing changes" in logctl("quota", "import", str(path)).err
     logctl("quota", "unset", "--user", user, "producer_byte_rate")
     logctl("quota", "import", str(path))
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 1048576}})

@@ -71,7 +71,10 @@ OF_PLANNED_MOVES = {".moves.replicas_before", ".moves.replicas_after"}
 """The rows of a plan are its brokers; a cell with every move would be too long for readers of CSV."""
 OF_ACCOUNTS = {".account", ".undecided"}
 """`mirror account` has a row for each item."""
+OF_CLIENTS = {".traffic", ".quotas"}
+"""--topic has the traffic of one topic, and `quota explain` the quotas of one client."""
 ELSEWHERE = {
+    "cluster clients": OF_CLIENTS,
     "group lag": OF_PARTITIONS | {".lost_records", ".never_committed_count", ".quota"},
     "mirror list": OF_ACCOUNTS,
     "mirror ls": OF_ACCOUNTS,

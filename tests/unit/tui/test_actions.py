@@ -29,7 +29,7 @@ MEANINGS = {
     "m": "messages record topic", "M": "move", "n": "new create apply enable grant move register", "N": "newer",
     "o": "sort-flip", "O": "older", "p": "freeze play", "P": "partitions", "q": "leave", "Q": "quit",
     "r": "refresh again", "R": "reset", "s": "configs", "S": "sql result", "t": "seek", "T": "columns", "u": "undo",
-    "U": "start resume", "v": "detail-pane", "V": "mark-all", "w": "wide", "W": "members",
+    "U": "start resume", "v": "detail-pane", "V": "mark-all", "w": "wide", "W": "members clients",
     "x": "stop abort remove-members", "X": "trigger", "y": "details explain open", "Y": "tree",
     "z": "faults", "Z": "pause",
 }  # fmt: skip

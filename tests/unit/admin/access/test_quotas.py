@@ -126,7 +126,7 @@ def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
         {"limits": {"producer_byte_rate": 1024}},
         {"limits": {"producer_byte_rate": 2048}},
     )
-    assert step.sentence == "set producer_byte_rate to 2 KiB/s (2048) per broker for user alice"
+    assert step.sentence == "set producer_byte_rate to 2 KiB/s per broker for user alice"
     assert step.undo is not None
     assert step.undo.arguments["limits"] == {"producer_byte_rate": 1024}
     assert plan.notes == (

@@ -24,12 +24,13 @@ def live(tmp_path):
     with LiveServer(tmp_path) as live:
         live.create("orders")
         live.create("prices")
+        live.pass_time(0)  # begins a sample by the server's clock
         yield live
 
 
 def produce(client, topic):
     data = [TopicProduceData(topic, partition_data=[PartitionProduceData(0, BATCH)])]
-    return client.ask(ProduceRequest(acks=1, timeout_ms=1000, topic_data=data), 9)
+    return client.ask(ProduceRequest(acks=-1, timeout_ms=1000, topic_data=data), 9)
 
 
 def described(client, **wanted):
