@@ -26,6 +26,7 @@ from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.private_folders import make_private_folder
+from logctl.security import distinguished_name
 
 CERTIFICATE: Final = "ca.pem"
 KEY: Final = "ca.key"
@@ -209,7 +210,7 @@ def found_in(path: Path) -> FoundCertificate:
         raise UsageError(f"{path} has no certificate in PEM format") from None
     return FoundCertificate(
         path,
-        certificate.subject.rfc4514_string(),
+        distinguished_name.subject(certificate.public_bytes(Encoding.DER)),
         host_names(certificate),
         int(certificate.not_valid_after_utc.timestamp() * 1000),
     )

@@ -10,6 +10,7 @@ PrintableString with an underscore or a T61String in Latin-1. The clients of the
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from logctl.security.der import elements
@@ -29,6 +30,8 @@ _ENCODINGS: Final = {12: "utf-8", 19: "ascii", 20: "latin-1", 22: "ascii", 28: "
 """Of strings, by their tag in DER."""
 _ESCAPED: Final = frozenset(',=+<>#;"\\')
 _VERSION_TAG: Final = 0xA0
+_EMAIL: Final = "EMAILADDRESS"
+_PRINTED_PART: Final = r'\s*([A-Za-z]+)\s*=\s*("[^"]*"|(?:\\.|[^,\\])*?)\s*(?:,|$)'
 
 
 def subject(certificate: bytes) -> str:
@@ -37,6 +40,36 @@ def subject(certificate: bytes) -> str:
     _, signed, _ = next(elements(whole))
     fields = [content for tag, content, _ in elements(signed) if tag != _VERSION_TAG]
     return ",".join(_relative_name(part) for _, part, _ in reversed(list(elements(fields[4]))))
+
+
+def brokers_spelling(text: str) -> str:
+    """Return a subject that keytool or openssl has printed as `subject` writes it, and any other text as it is.
+
+    keytool prints the last part first, and openssl the first part. Where the punctuation fits both programs, the common
+    name is taken for the last part of the certificate.
+    """
+    printed = re.sub(r"(?i)^(subject[=:]|owner:) *", "", text)
+    has_slashes = printed.startswith("/")
+    if has_slashes:
+        printed = re.sub(r"/(?=[A-Za-z]+=)", ",", printed[1:].replace(",", "\\,"))
+    parts: list[tuple[str, str]] = re.findall(_PRINTED_PART, printed)
+    kinds = [kind.upper() for kind, _ in parts]
+    if re.sub(_PRINTED_PART, "", printed) or set(kinds).isdisjoint(_NAMES.values()):
+        return text
+    has_spaces = ",".join(map("=".join, parts)) != printed
+    if printed == text and not has_spaces and _EMAIL not in kinds and '="' not in text:
+        return text
+    ends_with_name = [kind for kind in kinds if kind != _EMAIL][-1] == "CN" and kinds[0] not in ("CN", _EMAIL)
+    if has_slashes or " = " in printed or (has_spaces and (ends_with_name or text.lower().startswith("subject"))):
+        parts.reverse()
+    return ",".join(_printed_attribute(kind.upper(), value) for kind, value in parts)
+
+
+def _printed_attribute(kind: str, printed: str) -> str:
+    value = re.sub(r"\\(.)", r"\1", printed[1:-1] if printed.startswith('"') else printed)
+    if kind == _EMAIL:
+        return f"1.2.840.113549.1.9.1=#16{len(value):02x}{value.encode('ascii', 'replace').hex()}"
+    return f"{kind}={_escaped(value)}"
 
 
 def _relative_name(part: bytes) -> str:

@@ -170,6 +170,19 @@ class AclTransition:
         deciding = _deciding(applying, bits)
         return deciding[0].rule if deciding and deciding[0].bits & bits == bits else None
 
+    def hosts_within(self, rule: Rule) -> list[str]:
+        """Return the host of `rule`, and the narrower hosts that other ACLs of its principal and resource name."""
+        if rule.host != ANYWHERE or rule.resource_type not in self._acls:
+            return [rule.host]
+        acls = _held_for(self._chain(rule.resource_type, pattern_of(rule)), rule.principal)
+        return sorted({ANYWHERE, *(held.rule.host for held in acls)})
+
+    def is_open_after(self, rule: Rule) -> bool:
+        """Return whether the resource of `rule` is known to be open to everyone after the change."""
+        if not self.settings.allow_without_acl or rule.resource_type not in self._acls:
+            return False
+        return not _covered(self._chain(rule.resource_type, pattern_of(rule)))[1]
+
     def cluster_rights_after(self, rule: Rule) -> list[ClusterRight]:
         """Return the rights on the cluster that, after the change, give operations that the topic ACL `rule` names."""
         host = _matched_host(rule.host, self.settings.parses_hosts is not False)

@@ -217,30 +217,30 @@ def _changes(
     own = Rule(case.principal, case.host or ANYWHERE, *case[3:5], "literal", case.operation, "allow")
     if allowed and case.operation not in OPERATIONS[case.resource_type]:
         # Only `all` gives or denies this right, so revoking it is the smaller change.
-        yield from (_command("revoke", by_entry[entry]) for entry in applying)
+        yield from (acl_command("revoke", by_entry[entry]) for entry in applying)
         if not applying:
-            yield _command("grant", own._replace(operation="all", permission="deny"))
+            yield acl_command("grant", own._replace(operation="all", permission="deny"))
         return
     if allowed:
         only = by_entry[applying[0]] if len(applying) == 1 else None
         if only == own and AclIndex(entry for entry in by_entry if entry != applying[0]).covers(*question[3:]):
-            yield _command("revoke", own)
+            yield acl_command("revoke", own)
         else:
-            yield _command("grant", own._replace(permission="deny"))
+            yield acl_command("grant", own._replace(permission="deny"))
         return
     denying = [entry for entry in applying if entry.permission_type == AclPermission.DENY]
     for entry in denying:
-        yield _command("revoke", by_entry[entry])
+        yield acl_command("revoke", by_entry[entry])
     if len(denying) == len(applying):
-        yield _command("grant", own)
+        yield acl_command("grant", own)
 
 
-def _command(verb: str, rule: Rule) -> str:
-    """Return the shell's line that grants or revokes this ACL."""
+def acl_command(verb: str, rule: Rule, operations: Sequence[str] = ()) -> str:
+    """Return the shell's line that grants or revokes this ACL, or the same ACL for each of `operations`."""
     from logctl.admin.changes.registry import find
 
     deny = "deny_" if rule.permission == "deny" else ""
-    arguments: dict[str, Any] = {f"{deny}principal": [rule.principal], "operation": [rule.operation]}
+    arguments: dict[str, Any] = {f"{deny}principal": [rule.principal], "operation": [*operations] or [rule.operation]}
     if rule.host != ANYWHERE:
         arguments[f"{deny}host"] = [rule.host]
     if rule.resource_type == "cluster":

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from operator import itemgetter
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
-from logctl.admin.listings.columns import USEFUL, plain
+from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 
@@ -27,6 +28,11 @@ class ListedAcl(TypedDict):
     permission: Annotated[str, "the ACL's permission type: allow or deny"]
 
 
+def _name_cell(acl: Mapping[str, Any]) -> str:
+    """Return 'shop.*' for a prefix, because a narrow table leaves out the pattern type."""
+    return f"{acl['resource_name']}{'*' if acl['pattern_type'] == 'prefixed' else ''}"
+
+
 LISTED = Listing(
     "acls",
     ListedAcl,
@@ -34,7 +40,7 @@ LISTED = Listing(
         plain("PRINCIPAL", "principal"),
         plain("HOST", "host", spare=USEFUL),
         plain("RESOURCE-TYPE", "resource_type"),
-        plain("RESOURCE-NAME", "resource_name"),
+        Column("RESOURCE-NAME", _name_cell, value=itemgetter("resource_name")),
         plain("PATTERN-TYPE", "pattern_type", spare=USEFUL),
         plain("OPERATION", "operation"),
         plain("PERMISSION", "permission"),

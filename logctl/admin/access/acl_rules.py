@@ -286,6 +286,15 @@ def consumer_rules(
     return rules + rules_for(who, [("group", name) for name in groups], ("read",), pattern_type)
 
 
+def streams_rules(who: PrincipalsAndHosts, application: str, exactly_once: bool) -> list[Rule]:
+    """Return the ACLs that a Kafka Streams application needs on its own group, topics and transactional ids. The
+    application deletes the processed records of its repartition topics."""
+    prefix = f"{application}-"
+    rules = rules_for(who, [("group", application)], ("read",))
+    rules += rules_for(who, [("topic", prefix)], ("read", "write", "create", "delete", "describe-configs"), "prefixed")
+    return rules + (rules_for(who, [("transactional-id", prefix)], ("write",), "prefixed") if exactly_once else [])
+
+
 def entry_of(rule: Rule) -> AccessControlEntry:
     return AccessControlEntry(
         code_of("resource type", rule.resource_type),

@@ -6,18 +6,19 @@ Rules have no state beyond being there, so the name of the resource is the rule 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import product
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.access.acl_rules import Filter, Rule, entry_of, rule_from, rule_of
-from logctl.admin.access.unmatchable import acl_mismatches
+from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
+from logctl.admin.access.unmatchable import acl_mismatches, principal_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.acls import RANGES_SINCE, create_acls, delete_acls, describe_acls, is_range, range_support
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
@@ -101,7 +102,7 @@ class Grant(NamedTuple):
             _refuse_ranges(missing)
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
-        warnings = (*_doubts(missing), *unmatched_ranges((rule.host for rule in wanted), snapshot))
+        warnings = (*_doubts(wanted), *unmatched_ranges((rule.host for rule in wanted), snapshot))
         for service_warnings in hooks(lambda plugin: plugin.grant_warnings):
             warnings += tuple(service_warnings(missing, present))
         plan = Plan(
@@ -110,6 +111,7 @@ class Grant(NamedTuple):
             notes=notes,
             warnings=warnings,
             cluster_id=snapshot.cluster_id,
+            aims=_aims("grant", (rule for rule in wanted if rule in present)),
         )
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 
@@ -148,10 +150,32 @@ class Revoke(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         rules = rules_seen(snapshot)
         matching = [rule for rule in rules if self.wanted.matches(rule)]
+        aims = _aims("revoke", sorted(set(self._requested(rules)).difference(rules)))
         if matching:
-            return revoking(matching, snapshot.cluster_id)
+            return revoking(matching, snapshot.cluster_id)._replace(aims=aims)
         note = self._other_permission(rules) or no_match(self.wanted, rules)
-        return Plan("remove ACLs", notes=(note,), cluster_id=snapshot.cluster_id)
+        warnings = principal_warnings(self.wanted.principals)
+        return Plan("remove ACLs", notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id, aims=aims)
+
+    def _requested(self, rules: Sequence[Rule]) -> Iterator[Rule]:
+        """Yield the access that the filter names, as ACLs that need not exist. What the filter leaves open is taken
+        from the ACLs that apply: their principals, or the resources that every user may use."""
+        wanted = self.wanted
+        permission = "deny" if wanted.permission == "deny" else "allow"
+        pattern_type = "prefixed" if wanted.pattern_type == "prefixed" else "literal"
+        wider = Filter(resources=wanted.resources, pattern_type="match", permission=permission)
+        applying = [*filter(wider.matches, rules)]
+        resources = {(kind, name, pattern_type) for kind, name in wanted.resources if name is not None}
+        if not wanted.resources:
+            resources = {
+                (rule.resource_type, rule.resource_name, rule.pattern_type)
+                for rule in applying
+                if rule.principal == ANYONE
+            }
+        principals = wanted.principals or {rule.principal for rule in applying}
+        for principal, host, resource in product(principals, wanted.hosts or (ANYWHERE,), resources):
+            for operation in wanted.operations or ("all",):
+                yield Rule(principal, host, *resource, operation, permission)
 
     def _other_permission(self, rules: Sequence[Rule]) -> str | None:
         """Return the message for a filter that would match ACLs of the other permission."""
@@ -167,11 +191,36 @@ class Revoke(NamedTuple):
 def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:
     """Return the message when no rule matches, with similar names."""
     sentence = "no ACL matches"
+    prefixes = {(rule.resource_type, f"{rule.resource_name}*") for rule in rules if rule.pattern_type == "prefixed"}
+    if starred := sorted(prefixes.intersection(wanted.resources)):
+        shown = starred[0][1]
+        return f"{sentence} (select {shown} by the name {shown[:-1]} with --pattern prefixed)"
     suggestion = or_near(sentence, wanted.principals, {rule.principal for rule in rules})
     if suggestion != sentence:
         return suggestion
     names = [name for _, name in wanted.resources if name is not None]
     return or_near(sentence, names, {rule.resource_name for rule in rules})
+
+
+def further_acls_note(wanted: Filter, rules: Sequence[Rule]) -> str:
+    """Return a note on the ACLs that the filter leaves out although they apply to its principals, resources and
+    operations; empty if there are none."""
+    wider = wanted._replace(
+        pattern_type="match" if wanted.pattern_type == "any" else wanted.pattern_type,
+        principals=wanted.principals and (*wanted.principals, ANYONE),
+        operations=wanted.operations and (*wanted.operations, "all"),
+    )
+    further = [rule for rule in rules if wider.matches(rule) and not wanted.matches(rule)]
+    if not further:
+        return ""
+    without_option = {
+        "--pattern match": wider._replace(pattern_type=wanted.pattern_type),
+        f"--principal '{ANYONE}'": wider._replace(principals=wanted.principals),
+        "--operation all": wider._replace(operations=wanted.operations),
+    }
+    options = " ".join(option for option, narrow in without_option.items() if not all(map(narrow.matches, further)))
+    verb = "applies" if len(further) == 1 else "apply"
+    return f"{counted(len(further), 'further ACL')} {verb} ({listed(further, 1)}); to list all, add {options}"
 
 
 class RevokeRules(NamedTuple):
@@ -190,7 +239,13 @@ class RevokeRules(NamedTuple):
         notes = tuple(f"the ACL '{rule}' does not exist" for rule in self.rules if rule not in present)
         going = [rule for rule in self.rules if rule in present]
         plan = revoking(going, snapshot.cluster_id) if going else Plan("remove ACLs", cluster_id=snapshot.cluster_id)
-        return plan._replace(notes=notes)
+        return plan._replace(notes=notes, aims=_aims("revoke", (rule for rule in self.rules if rule not in present)))
+
+
+def _aims(verb: str, rules: Iterable[Rule]) -> dict[str, Any]:
+    """Return a plan's `aims`: the ACLs that the operator wants to grant or revoke, and that need no step."""
+    documents = [rule._asdict() for rule in rules]
+    return {"acl": {verb: documents}} if documents else {}
 
 
 def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, Rule
 from logctl.client.names import legal
 from logctl.common.errors import UsageError
+from logctl.security.distinguished_name import brokers_spelling
 from logctl.security.quotas import IP, USER, user_of
 from logctl.wire.addresses import java_spelling, network_of
 
@@ -48,6 +49,15 @@ def acl_mismatches(rule: Rule) -> Iterator[NameMismatch]:
     yield from _resource_mismatches(rule)
 
 
+def principal_warnings(principals: Iterable[str]) -> tuple[str, ...]:
+    """Return a warning for each principal that would miss the client that it seems to name."""
+    return tuple(str(mismatch) for principal in principals for mismatch in _principal_mismatches(principal))
+
+
+def _subject_mismatch(spelling: str) -> NameMismatch:
+    return NameMismatch("brokers write a certificate's subject as in RFC 2253", f"write '{spelling}'")
+
+
 def _principal_mismatches(principal: str) -> Iterator[NameMismatch]:
     kind, _, name = principal.partition(":")
     if kind != "User" and kind.lower() == "user":
@@ -62,6 +72,8 @@ def _principal_mismatches(principal: str) -> Iterator[NameMismatch]:
         yield NameMismatch(f"{principal} names a user called {name}", f"write User:{user_of(name)}")
     elif ",user:" in name.lower().replace(" ", ""):
         yield NameMismatch(f"{principal} is one principal, not a list", "name each principal separately", True)
+    elif (spelling := brokers_spelling(name)) != name:
+        yield _subject_mismatch(f"User:{spelling}")
     elif "*" in name and principal != ANYONE:
         yield NameMismatch(f"{principal} is the literal name of one user, not a pattern", f"every user is {ANYONE}")
 
@@ -93,6 +105,8 @@ def quota_mismatches(parts: Iterable[tuple[str, str | None]]) -> Iterator[NameMi
         if kind == USER and name.lower().startswith("user:"):
             reason = f"a quota for {name} does not limit the user {user_of(name)}"
             yield NameMismatch(reason, f"write the name without '{name[:5]}'")
+        elif kind == USER and (spelling := brokers_spelling(name)) != name:
+            yield _subject_mismatch(spelling)
         elif "*" in name:
             reason = f"a quota treats {name} as the literal name of one {kind}, not as a pattern"
             yield NameMismatch(reason, default, name == "*")

@@ -61,15 +61,18 @@ _RESOURCES: Final = ("topic", "group", "cluster", "transactional_id", "delegatio
 def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", **wanted: Any) -> View:
     """List the ACLs that match every option given.
 
+    A table shows the prefix shop. as shop.*, and a note counts the wider ACLs that also apply.
     Replaces kafka-acls --list.
     """
     from logctl.admin.access.acl_rules import Filter
-    from logctl.admin.access.acls import list_rules, no_match
+    from logctl.admin.access.acls import further_acls_note, list_rules, no_match
 
     chosen = acl_filter(wanted, pattern)
     every = list_rules(session.cluster, Filter(), session.deadline)
     rules = [rule for rule in every if chosen.matches(rule)]
-    if every and not rules:
+    if further := further_acls_note(chosen, every):
+        session.front_end.note(further)
+    elif every and not rules:
         session.front_end.note(no_match(chosen, every))
     return LISTED.view([acl_item(rule) for rule in rules])
 
@@ -89,10 +92,13 @@ def explain_(session: Session, **wanted: Any) -> View:
     from logctl.admin.access.acl_explanations import cases_of, explain
     from logctl.admin.access.acl_rules import Filter
     from logctl.admin.access.acls import list_rules
+    from logctl.admin.access.unmatchable import principal_warnings
     from logctl.client.admin.acls import needs_parsing, range_support
 
     resources = resources_of(**{name: wanted[name] for name in _RESOURCES})
     cases = cases_of(wanted["principal"], wanted["host"], operations_of(wanted["operation"]), resources)
+    for sentence in principal_warnings(wanted["principal"]):
+        session.front_end.warn(f"{wanted['principal'][0]} may be the name of no client: {sentence}")
     session.cluster.refresh(session.deadline)
     rules = list_rules(session.cluster, Filter(), session.deadline)
     settings = read_settings(session.cluster, session.deadline)
@@ -187,7 +193,8 @@ def revoke(
     """Remove the ACLs that match every option given.
 
     Unless --permission is given, --principal and --host select ALLOW ACLs only. The command previews the matching ACLs,
-    and removes only those. Replaces kafka-acls --remove.
+    and removes only those. If other ACLs keep the access, a warning gives the command that ends the access.
+    Replaces kafka-acls --remove.
     """
     from logctl.admin.access.acl_arguments import filter_of, resources_of
     from logctl.admin.access.acls import Revoke
@@ -274,6 +281,41 @@ def preset_consumer(
             raise UsageError(f"no {what} was named", f"add --{what} {what.upper()}")
     spelt = pattern_meant([] if remove else resources_of(topic, group), pattern)
     return preset_of(consumer_rules(principals, topic, group, spelt), remove)
+
+
+@change(
+    actions="acl.grant acl.revoke",
+    verb="preset streams",
+    risk=Risk.DISRUPTIVE,
+    example={"application": "totals", "principal": ["User:shop"], "input_topic": ["orders"], "output_topic": ["sums"]},
+    restricted_by=("host",),
+)
+def preset_streams(
+    application: Annotated[str, Argument("The application.id of the Kafka Streams application.", "APPLICATION")],
+    *,
+    principal: Allowed = (),
+    host: AllowedHosts = (),
+    input_topic: Annotated[Names, Argument("Topic that the application reads.", "TOPIC")] = (),
+    output_topic: Annotated[Names, Argument("Topic that the application writes.", "TOPIC")] = (),
+    exactly_once: Annotated[bool, Argument("Also grant the transactional ids that exactly_once_v2 needs.")] = False,
+    pattern: Pattern = None,
+    remove: Remove = False,
+) -> Operation:
+    """Grant a Kafka Streams application's ACLs: on its input, output and internal topics, and on its group.
+
+    The ACLs serve the classic and the streams group protocol. The application may create, read, write and delete every
+    topic whose name begins with 'APPLICATION-'. --pattern applies to the input and output topics.
+    """
+    from logctl.admin.access.acl_arguments import preset_of, principals_of, resources_of
+    from logctl.admin.access.acl_rules import pattern_meant, rules_for, streams_rules
+
+    principals = principals_of(principal, (), host, ())
+    if not input_topic:
+        raise UsageError("no input topic was named", "add --input-topic TOPIC")
+    spelt = pattern_meant([] if remove else resources_of([*input_topic, *output_topic]), pattern)
+    rules = rules_for(principals, resources_of(input_topic), ("read",), spelt)
+    rules += rules_for(principals, resources_of(output_topic), ("write",), spelt)
+    return preset_of(rules + streams_rules(principals, application, exactly_once), remove)
 
 
 @change(actions="acl.grant", risk=Risk.DISRUPTIVE, example={"file": "acls.yaml"})

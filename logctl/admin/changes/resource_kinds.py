@@ -107,7 +107,12 @@ _KAFKA: Final = (
     ),
     ResourceKind("token-file", observe="logctl.admin.access.tokens:observe_token_files", shown_by="token list"),
     ResourceKind(
-        "acl", "logctl.admin.access.acls", "observe_acls", shown_by="acl list", consequences=_assessors("acls:of_acls")
+        "acl",
+        "logctl.admin.access.acls",
+        "observe_acls",
+        shown_by="acl list",
+        consequences=_assessors("acls:of_acls"),
+        check_aim="logctl.admin.consequences.acls:check_access",
     ),
     ResourceKind(
         "quota",

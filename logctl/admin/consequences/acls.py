@@ -11,11 +11,13 @@ from typing import Any, Final
 from logctl.admin.access.access_changes import ACCESS, DELETE_RECORDS, AccessChange, AclTransition, NamePattern
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
 from logctl.admin.access.acl_explanations import AccessCase, explain
-from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of, rule_from
+from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
 from logctl.admin.access.acls import list_rules
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
+from logctl.admin.consequences.kept_access import left_open, overruled, planned_rules, requested_transition
 from logctl.admin.consequences.principals import unknown_users
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
@@ -38,20 +40,14 @@ def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
     added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
     if not added and not removed:
         return
-    present = list_rules(session.cluster, Filter(), session.deadline)
-    settings = read_settings(session.cluster, session.deadline)
-    if any(needs_parsing(host) for host in {rule.host for rule in (*present, *added)}):
-        settings = settings._replace(parses_hosts=range_support(session.cluster, session.deadline).matched)
+    present, settings, is_hidden = _read_acls(session, added)
     operator = _operator(session)
-    is_hidden = settings.super_users is None
-    if is_hidden and operator and _is_super_user(session, operator, present, settings):
-        settings = settings._replace(super_users=frozenset([operator]))
     transition = AclTransition(present, added, removed, settings)
     changes = transition.changes()
     topics = _names(session, "topic") if any(rule.resource_type == "topic" for rule in (*added, *removed)) else None
     yield from _own_losses(changes, operator, settings)
     yield from access_rows(changes, topics)
-    yield from _overruled(transition)
+    yield from overruled(requested_transition(plan, present, settings))
     yield from kept_by_cluster(transition, operator)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
@@ -61,8 +57,30 @@ def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from unknown_users(plan, session, map(user_of, principals))
 
 
-def planned_rules(plan: Plan, action: str) -> list[Rule]:
-    return [rule_from(fields) for step in plan.steps if step.action == action for fields in step.arguments["rules"]]
+def check_access(plan: Plan, session: Session) -> Iterator[Remains]:
+    """Yield the access that is still not as the grant or the revocation requested."""
+    added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
+    present, settings, _ = _read_acls(session, added)
+    requested = requested_transition(plan, present, settings)
+    kept = list(overruled(requested))
+    if added or removed:
+        changed = requested_transition(plan._replace(aims={}), present, settings)
+        kept += kept_by_cluster(changed, _operator(session))
+    else:
+        kept += [*left_open(requested)] or kept_by_cluster(requested, _operator(session))
+    yield from (Remains(entry) for entry in kept if entry.severity is Severity.WARNING)
+
+
+def _read_acls(session: Session, added: Sequence[Rule]) -> tuple[list[Rule], AuthorizerSettings, bool]:
+    """Return all ACLs, the authorizer's settings, and whether the brokers hide their super users."""
+    present = list_rules(session.cluster, Filter(), session.deadline)
+    settings = read_settings(session.cluster, session.deadline)
+    if any(needs_parsing(host) for host in {rule.host for rule in (*present, *added)}):
+        settings = settings._replace(parses_hosts=range_support(session.cluster, session.deadline).matched)
+    operator, is_hidden = _operator(session), settings.super_users is None
+    if is_hidden and operator and _is_super_user(session, operator, present, settings):
+        settings = settings._replace(super_users=frozenset([operator]))
+    return present, settings, is_hidden
 
 
 # -- gains and losses --------------------------------------------------------------------------------------------------
@@ -192,32 +210,6 @@ def _reason_text(group: Sequence[AccessChange]) -> str:
         return " (the first ACL is added; without ACLs the resource was open to everyone)"
     rules = dict.fromkeys(rule for change in group for rule in change.before)
     return f" (was {'denied' if gained else 'allowed'} by: {listed(rules, 2)})" if rules else ""
-
-
-def _overruled(transition: AclTransition) -> Iterator[Consequence]:
-    """Yield the changed ACLs whose purpose another ACL, or super.users, defeats."""
-    added, super_users = set(transition.added), transition.settings.super_users or ()
-    changed = (*transition.added, *transition.removed)
-    for principal in sorted({rule.principal for rule in changed}.intersection(super_users)):
-        yield note("super-user", f"{principal} is a super user, to whom ACLs do not apply", principal=principal)
-    defeated: dict[Rule, list[Rule]] = {}
-    for rule in changed:
-        should_allow = (rule.permission == "allow") == (rule in added)
-        deciding = None if rule.principal in super_users else transition.deciding_after(rule)
-        is_replacement = deciding in added and rule not in added
-        if deciding and (deciding.permission == "allow") != should_allow and not is_replacement:
-            defeated.setdefault(deciding, []).append(rule)
-    for deciding, rules in list(defeated.items())[:_ROWS_SHOWN]:
-        kind, state = ("access-kept", "allowed") if deciding.permission == "allow" else ("access-withheld", "denied")
-        operations: dict[tuple[str, str], list[str]] = {}
-        for rule in rules:
-            operations.setdefault((rule.principal, rule.resource), []).append(rule.operation)
-        access = listed(f"{who}: {', '.join(names)} on {resource}" for (who, resource), names in operations.items())
-        message = f"{access} stays {state} (by: {deciding})"
-        yield warning(kind, message, acls=[*map(str, rules)], decided_by=str(deciding))
-    if len(defeated) > _ROWS_SHOWN:
-        rest = [str(rule) for rules in list(defeated.values())[_ROWS_SHOWN:] for rule in rules]
-        yield warning("more-acls-overruled", f"other ACLs overrule {counted(len(rest), 'more change')}", acls=rest)
 
 
 def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator[Consequence]:

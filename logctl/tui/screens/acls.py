@@ -149,6 +149,13 @@ class AclsView(OptionalView):
             lambda items: dict.fromkeys(("principal", "topic")),
             takes=0,
         ),
+        changes(
+            "acls.streams",
+            "Grant Kafka Streams ACLs",
+            ("acl", "preset streams"),
+            lambda items: dict.fromkeys(("application", "principal", "input_topic", "output_topic", "exactly_once")),
+            takes=0,
+        ),
     )
 
     def columns(self) -> Sequence[TableColumn]:
