@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.read_errors import STORAGE_FAULTS, may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless
-from logctl.common.durations import parse_duration_s
+from logctl.common.durations import CLOCK_SKEW_MS, parse_duration_s, span_ms
 from logctl.common.errors import UsageError
 from logctl.wire import errors
 from logctl.wire.special_timestamps import EARLIEST, LATEST
@@ -49,6 +49,8 @@ BEGINNING: Final = Position(PositionKind.BEGINNING)
 END: Final = Position(PositionKind.END)
 
 _OFFSET_DIGITS: Final = 12
+_SECONDS_DIGITS: Final = 10
+_LARGEST_ZONE_OFFSET_MS: Final = 14 * 3_600_000
 
 
 def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
@@ -98,25 +100,39 @@ class _NotATime(UsageError):
     """The text is none of the forms of a time."""
 
 
-def parse_time_ms(text: str, or_else: str = "") -> int:
-    """A time in milliseconds since 1970: ISO 8601, in UTC when no zone is given, as Apache's tools read it, '10m ago',
-    or '@' and the milliseconds themselves, which need no '@' from 13 digits on. `or_else`: what may be written in this
-    place besides. Raises UsageError."""
+def parse_time_ms(text: str, or_else: str = "", *, expects_past: bool = False) -> int:
+    """Return a time in milliseconds since 1970. The forms are ISO 8601, in UTC when no zone is given, as Apache's tools
+    read it; an age such as '10m' or '10m ago'; and '@' with milliseconds, which need no '@' from 13 digits on.
+
+    `or_else`: what may be written in this place besides. `expects_past`: refuse a time of day without a zone that has
+    passed somewhere, but not in UTC. Raises UsageError."""
     from datetime import datetime, timezone
 
     word = text.strip()
     digits = word.removeprefix("@")
     if re.fullmatch(r"[0-9]+", digits) and (digits != word or len(digits) > _OFFSET_DIGITS):
+        if len(digits) == _SECONDS_DIGITS:
+            raise UsageError(f"{text!r} looks like seconds since 1970, but @ takes milliseconds", f"write {word}000")
         return _fitting(digits, text)
-    if word.endswith(" ago"):
-        return max(0, round((time.time() - parse_duration_s(word.removesuffix(" ago"))) * 1000))
+    age_ms = parse_duration_s(word.removesuffix(" ago")) * 1000 if word.endswith(" ago") else span_ms(word)
+    if age_ms is not None:
+        return max(0, round(time.time() * 1000 - age_ms))  # negative timestamps have other meanings in ListOffsets
     try:
         moment = datetime.fromisoformat(word)
     except ValueError:
-        forms = f"write a time like 2026-01-31T12:00:00Z, or @ followed by milliseconds since 1970{or_else}"
+        forms = (
+            f"write a time like 2026-01-31T12:00:00Z, an age like 2h, or @ followed by milliseconds since 1970{or_else}"
+        )
         raise _NotATime(f"{text!r} is not a time", forms) from None
     if moment.tzinfo is None:
         moment = moment.replace(tzinfo=timezone.utc)  # noqa: UP017
+        ahead_ms = (moment.timestamp() - time.time()) * 1000
+        if expects_past and ":" in word and CLOCK_SKEW_MS < ahead_ms <= _LARGEST_ZONE_OFFSET_MS:
+            offset = moment.astimezone().isoformat()[-6:].replace("+00:00", "+02:00")
+            raise UsageError(
+                f"{text!r} has no time zone, so it means UTC, and that time is in the future",
+                f"add your zone, as in '{word}{offset}', or Z for UTC; or give an age such as 5m",
+            )
     return round(moment.timestamp() * 1000)
 
 

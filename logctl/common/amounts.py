@@ -39,7 +39,7 @@ def size_bytes(text: str) -> float | None:
 def plain_setting(name: str, text: str) -> str:
     """The value of a setting as a cluster takes it: '7d' of retention.ms becomes '604800000', '1KiB' of retention.bytes
     becomes '1024'. Other texts stay as they are. Raises UsageError for a unit that does not fit."""
-    if _WHOLE.fullmatch(text.strip()) or not text.strip()[:1].isdigit():
+    if _WHOLE.fullmatch(text.strip()) or not (text.strip()[:1].isdigit() or span_ms(text)):
         return text
     last = name.rpartition(".")[2]
     if last in _SETTING_MS:

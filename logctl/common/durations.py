@@ -16,17 +16,33 @@ _UNITS_MS: Final = {
     **dict.fromkeys(("d", "day", "days"), 86_400_000),
     **dict.fromkeys(("w", "week", "weeks"), 604_800_000),
 }
+_ISO: Final = (
+    r"(?ai)([-+]?)P(?=.)(?:([-+]?\d+)D)?"
+    r"(?:T(?=.)(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+(?:[.,]\d{0,9})?)S)?)?"
+)
 _BARE_TIMEOUT_MAX_S: Final = 600
-_CLOCK_SKEW_MS: Final = 60_000
+CLOCK_SKEW_MS: Final = 60_000
+
+
+def iso_span_ms(text: str) -> float | None:
+    """Return 'P1DT2H' or '-PT1.5S' in milliseconds, as Java's `Duration.parse` reads them; None for other texts."""
+    if not (match := re.fullmatch(_ISO, text)):
+        return None
+    sign, *parts = match.groups("0")
+    total_ms = sum(float(part.replace(",", ".")) * _UNITS_MS[unit] for part, unit in zip(parts, "dhms", strict=True))
+    if not abs(total_ms) < float("inf"):
+        return None
+    return -total_ms if sign == "-" else total_ms
 
 
 def span_ms(text: str) -> float | None:
-    """'7d', '30 days' or '1d 12h' in milliseconds; None unless the text is a duration with units.
+    """'7d', '30 days', '1d 12h' or 'PT36H' in milliseconds; None unless the text is a duration with units.
 
     Units may have any case, except 'M': a month that is read as a minute would delete nearly a whole topic.
     """
     if not re.fullmatch(f"(?:{_TERM})+", text.strip()):
-        return None
+        iso_ms = iso_span_ms(text.strip())
+        return None if iso_ms is None or iso_ms < 0 else iso_ms
     total_ms = 0.0
     for number, unit in re.findall(_TERM, text):
         if unit == "M" or unit.lower() not in _UNITS_MS:
@@ -61,4 +77,4 @@ def _is_bare_number(text: str) -> bool:
 
 def record_age_ms(timestamp_ms: int, now_ms: int) -> int | None:
     """Return the age of a record. None if the record has no timestamp, or one further ahead than clocks differ."""
-    return max(0, now_ms - timestamp_ms) if 0 <= timestamp_ms <= now_ms + _CLOCK_SKEW_MS else None
+    return max(0, now_ms - timestamp_ms) if 0 <= timestamp_ms <= now_ms + CLOCK_SKEW_MS else None

@@ -10,6 +10,7 @@ from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatter
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
+from logctl.admin.listings.units import time_reading
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -77,6 +78,8 @@ def offsets(
     from logctl.admin.topics.topics import list_topics, selection_of
 
     when = None if time is None else parse_when(time)
+    if when is not None and when >= 0 and session.on_terminal:
+        session.front_end.note(time_reading(when))
     wanted = _numbers(partitions, numbers)
     meant = selection_of(topics, regex, internal=not exclude_internal)
     found = list_topics(session.cluster, meant, session.deadline)

@@ -10,7 +10,8 @@ ToLatest = Annotated[bool, Argument("Reset to the latest offset of each partitio
 ToOffset = Annotated[int | None, Argument("Reset each partition to this offset.", "N")]
 ShiftBy = Annotated[int | None, Argument("Shift the committed offsets by N; a negative N moves back.", "N")]
 ToDatetime = Annotated[
-    str | None, Argument("Reset to the first record at or after this time, such as 2026-01-31T12:00:00 (UTC).", "TIME")
+    str | None,
+    Argument("Reset to the first record at or after this time: 2026-01-31T12:00+01:00; UTC without a zone.", "TIME"),
 ]
 ByDuration = Annotated[
     str | None,

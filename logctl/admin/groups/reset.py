@@ -36,15 +36,14 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import pending_offsets
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
+from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import OperationFailed, UsageError
 
-_DURATION: Final = re.compile(
-    r"(-)?P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?", re.IGNORECASE | re.ASCII
-)
+_CLAMPS_NAMED: Final = 3
 
 
 class ResetTo(Enum):
@@ -63,16 +62,6 @@ class ResetTarget(NamedTuple):
 
     to: ResetTo
     value: int = 0
-
-
-def parse_iso_duration_ms(text: str) -> int:
-    """Parse a duration such as 'P1DT2H', 'PT30M' or 'PT1.5S' into milliseconds. Raises UsageError."""
-    match = _DURATION.fullmatch(text.strip())
-    if match is None or not any(match.group(number) for number in range(2, 6)):
-        raise UsageError(f"{text!r} is not an ISO 8601 duration", "write P1D, PT2H, PT30M or P1DT2H30M")
-    days, hours, minutes, seconds = (float(part or 0) for part in match.groups()[1:])
-    span_ms = round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000)
-    return -span_ms if match[1] else span_ms
 
 
 def parse_scope(words: Iterable[str]) -> tuple[tuple[str, tuple[int, ...] | None], ...]:
@@ -159,14 +148,19 @@ class ResetGroups(NamedTuple):
         current = positions(state)
         offsets: dict[TopicPartition, int] = {}
         doubts: list[str] = []
+        clamped: list[str] = []
         for at in self._places(name, state, current):
             if at not in self.held:
                 doubts.append(
                     f"partition {place_text(at)} no longer exists: the committed offset of group {name} is not changed"
                 )
                 continue
-            asked = self._asked(name, at, current)
-            offsets[at] = self._within(at, asked, doubts)
+            offsets[at] = self._within(at, self._asked(name, at, current), clamped)
+        if len(clamped) > _CLAMPS_NAMED:
+            clamped = [f"{clamped[0]}; {len(clamped) - 1:,} more partitions are also reset to their nearest offset"]
+        doubts += clamped
+        if self.target.to is ResetTo.TIME and self.target.value > now_ms() + CLOCK_SKEW_MS:
+            doubts.append(f"the time is in the future, so group {name} skips the records that it has not read yet")
         if pending := [place_text(at) for at in offsets if (name, at) in self.pending]:
             doubts.append(
                 f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit may "

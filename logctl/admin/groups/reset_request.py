@@ -17,13 +17,13 @@ from logctl.admin.groups.reset import (
     ResetScope,
     ResetTarget,
     ResetTo,
-    parse_iso_duration_ms,
     parse_scope,
     prepare,
 )
+from logctl.admin.listings.units import time_reading
 from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
 from logctl.client.positions import TopicPartition, parse_time_ms
-from logctl.common.durations import parse_duration_s
+from logctl.common.durations import iso_span_ms, parse_duration_s
 from logctl.common.errors import UsageError
 
 
@@ -58,6 +58,8 @@ class ResetRequest(NamedTuple):
         if self.file is not None:
             filed = read_offsets_file(self.file, names)
             names = tuple(filed)
+        if self.target.to is ResetTo.TIME:
+            session.front_end.note(time_reading(self.target.value))
         scope = ResetScope(names, self.topics, skip_live=self.chosen.every)
         reset = prepare(session.cluster, scope, self.target, filed, session.deadline)
         existing = group_names(session.cluster, session.deadline)
@@ -89,13 +91,15 @@ def one_target(targets: Sequence[ResetTarget | None]) -> ResetTarget:
 
 
 def moment(time_text: str | None, ago: str | None) -> list[ResetTarget | None]:
-    """Return the targets of --to-datetime and --by-duration; the latter takes ISO 8601, or what every other duration
-    takes."""
-    targets = [None if time_text is None else ResetTarget(ResetTo.TIME, parse_time_ms(time_text)), None]
+    """Return the targets of --to-datetime and --by-duration. As in Apache's tool, a duration in ISO 8601 may be zero or
+    negative."""
+    targets: list[ResetTarget | None] = [None, None]
+    if time_text is not None:
+        targets[0] = ResetTarget(ResetTo.TIME, parse_time_ms(time_text, expects_past=True))
     if ago is not None:
-        iso = ago.strip().lstrip("-").upper().startswith("P")
-        span_ms = parse_iso_duration_ms(ago) if iso else round(parse_duration_s(ago) * 1000)
-        targets[1] = ResetTarget(ResetTo.TIME, int(time.time() * 1000) - span_ms)
+        iso_ms = iso_span_ms(ago.strip())
+        age_ms = parse_duration_s(ago) * 1000 if iso_ms is None else iso_ms
+        targets[1] = ResetTarget(ResetTo.TIME, max(0, round(time.time() * 1000 - age_ms)))
     return targets
 
 

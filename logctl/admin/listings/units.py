@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Final
 
 _BYTES: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
@@ -62,6 +63,13 @@ def iso_time(timestamp_ms: int) -> str:
 def time_text(when_ms: int | None) -> str | None:
     """Milliseconds since 1970 as ISO 8601 in UTC, as times are written everywhere: '2026-01-31T12:00:00.000Z'."""
     return None if when_ms is None else iso_time(when_ms)
+
+
+def time_reading(time_ms: int) -> str:
+    """Return how a typed time was understood: 'the time is read as 2026-01-31 12:00:00 UTC, 5 min ago'."""
+    age_ms = time.time() * 1000 - time_ms
+    when = iso_time(time_ms)[:19].replace("T", " ")
+    return f"the time is read as {when} UTC, {duration_text(abs(age_ms))} {'ago' if age_ms >= 0 else 'from now'}"
 
 
 def count_text(number: int | None) -> str:

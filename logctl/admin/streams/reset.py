@@ -23,6 +23,7 @@ from logctl.admin.groups.operations import group_resource, is_live, moves_text, 
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo, prepare, with_removal
 from logctl.admin.groups.reset_request import read_offsets_file
 from logctl.admin.groups.streams_status import topology_change_advice
+from logctl.admin.listings.units import time_reading
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.admin.group_kinds import STREAMS
@@ -82,6 +83,8 @@ class ApplicationResetRequest(NamedTuple):
             warnings.append(
                 f"the reset keeps the topology of streams group {self.name}; {topology_change_advice(self.name)}"
             )
+        if self.target.to is ResetTo.TIME:
+            session.front_end.note(time_reading(self.target.value))
         resets = [prepare(cluster, _scope(self.name, inputs), self.target, {self.name: filed}, deadline)]
         if self.intermediate:
             end = ResetTarget(ResetTo.LATEST)

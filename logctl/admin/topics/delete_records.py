@@ -14,7 +14,6 @@ an estimate by that share; only whole segments free disk space.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
@@ -22,7 +21,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.units import size_text
+from logctl.admin.listings.units import size_text, time_reading
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
@@ -51,7 +50,6 @@ from logctl.client.positions import (
     parse_time_ms,
 )
 from logctl.client.routing import Cluster, refusal
-from logctl.common.durations import span_ms
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.special_timestamps import EARLIEST, LATEST
@@ -200,6 +198,8 @@ class TrimBefore(NamedTuple):
         """Look up the offset of the cut in each partition. Raises OperationFailed, with near names, for a topic or
         partition that does not exist."""
         trim = trim_before(session.cluster, self.places, self.cut, session.deadline)
+        if self.cut.kind is PositionKind.TIME:
+            session.front_end.note(time_reading(self.cut.value))
         return trim._replace(compacted=compacted_topics(session, self.places))
 
 
@@ -268,11 +268,7 @@ def cut_of(offset: int | None, before: str | None) -> Position:
         return Position(PositionKind.OFFSET, offset)
     if before is None:
         return END
-    age_ms = span_ms(before)
-    if age_ms is None:
-        time_ms = parse_time_ms(before, ", or an age such as 2h or 7d; for an offset, use --before-offset")
-    else:
-        time_ms = max(0, round(time.time() * 1000 - age_ms))  # negative timestamps have other meanings in ListOffsets
+    time_ms = parse_time_ms(before, "; for an offset, use --before-offset", expects_past=True)
     return Position(PositionKind.TIME, time_ms)
 
 

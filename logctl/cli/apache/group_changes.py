@@ -11,6 +11,7 @@ from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, change, consumer_groups, show_consequences
 from logctl.cli.apache.tables import row
+from logctl.client.positions import parse_time_ms
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -147,7 +148,7 @@ def _arguments(given: GivenOptions, name: str) -> Mapping[str, Any]:
         "to_current": "to-current" in given,
         "to_offset": given.number("to-offset"),
         "shift_by": given.number("shift-by"),
-        "to_datetime": when,
+        "to_datetime": when and f"{max(0, parse_time_ms(when)):013}",  # Apache's script accepts any time in the future
         "by_duration": ago,
         "from_file": given.text("from-file"),
     }

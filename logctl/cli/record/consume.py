@@ -6,6 +6,7 @@ What the command works with is imported when it runs: its help and its usage err
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable
 from enum import Enum
 from functools import partial
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from logctl.admin.listings.units import time_reading
 from logctl.cli.record import schema_options as schema
 from logctl.cli.record import share_options as share
 from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
@@ -370,7 +372,7 @@ def _options(
 ) -> ConsumeOptions:
     from logctl.cli.record.output import masked
     from logctl.client.consumer import ConsumeOptions
-    from logctl.client.positions import END, parse_position
+    from logctl.client.positions import END, PositionKind, parse_position
 
     if at_most is not None and at_most < 0:
         raise UsageError(f"-n {at_most}: the number of records must be 0 or more")
@@ -378,9 +380,13 @@ def _options(
     follow = follow or idle is not None
     if follow and stop is not None:
         raise UsageError("--follow cannot be combined with --to")
+    first, last = parse_position(start), END if stop is None else parse_position(stop)
+    for option, position in (("--from", first), ("--to", last)):
+        if position.kind is PositionKind.TIME and sys.stderr.isatty():
+            session.front_end.note(f"{option}: {time_reading(position.value)}")
     return ConsumeOptions(
-        parse_position(start),
-        None if follow else END if stop is None else parse_position(stop),
+        first,
+        None if follow else last,
         tuple(dict.fromkeys(partitions)) if partitions else None,
         at_most,
         isolation is Isolation.COMMITTED,

@@ -421,4 +421,4 @@ def _parse_header(text: str) -> tuple[str, bytes | None]:
 def _timestamp_ms(text: str) -> int:
     from logctl.client.positions import parse_time_ms
 
-    return parse_time_ms(f"@{text}" if text.isdigit() else text)
+    return parse_time_ms(text.zfill(13) if text.isdigit() else text)  # every plain number is milliseconds

@@ -7,32 +7,23 @@ documentation says that this engine acts on the config.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
+from logctl.common.durations import iso_span_ms
 from logctl.engine.controller.config_types import ConfigDefinition, anything, at_least, config, one_of, parse_in
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
-_DURATION: Final = re.compile(
-    r"([-+]?)P(?=.)(?:([-+]?\d+)D)?(?:T(?=.)(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+(?:[.,]\d{0,9})?)S)?)?",
-    re.ASCII | re.IGNORECASE,
-)
-"""What Java's `Duration.parse` reads."""
-_UNITS_MS: Final = (86_400_000, 3_600_000, 60_000, 1_000)
 _LONGEST_MS: Final = 2**63 * 1_000
 
 
 def reset_duration_ms(reset: str) -> int | None:
     """The duration in `by_duration:PnDTnHnMn.nS`; None for any other text, and for a negative duration."""
     strategy, _, duration = reset.partition(":")
-    match = _DURATION.fullmatch(duration)
-    if strategy != "by_duration" or match is None:
+    total_ms = iso_span_ms(duration)
+    if strategy != "by_duration" or total_ms is None:
         return None
-    sign, *parts = match.groups("0")
-    total_ms = sum(float(part.replace(",", ".")) * unit_ms for part, unit_ms in zip(parts, _UNITS_MS, strict=True))
-    total_ms = -total_ms if sign == "-" else total_ms
     return round(total_ms) if 0 <= total_ms < _LONGEST_MS else None
 
 

@@ -118,7 +118,7 @@ class ResetForm(HandMadeForm):
 
 
 def _is_duration(text: str) -> bool:
-    return span_ms(text) is not None or text.upper().startswith("P")
+    return span_ms(text) is not None
 
 
 def _moment(text: str | None) -> Line:

@@ -68,6 +68,20 @@ A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-`
 Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then
 has one line a round.
 
+## Durations and times
+
+A duration is written `500ms`, `30s`, `5m`, `1d 12h`, `2 weeks` or `PT1H`. The unit `M` is refused, because it could
+mean months.
+
+| Time | Meaning |
+| --- | --- |
+| `2026-01-31T12:00+01:00` | that time; without a zone, UTC |
+| `2h`, `'2h ago'` | two hours before now |
+| `@1700000000000` | milliseconds since 1970; the ten digits of `date +%s` are refused |
+
+Resets and trims print how they read the time. They refuse a time of day without a zone that is up to 14 hours in the
+future, because that is usually a local time.
+
 ## Patterns
 
 A pattern matches a whole name with `*`, `?`, `[a-z]` and `[!a-z]`; `[*]` is a literal `*`. An existing name always

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import random
 from contextlib import suppress
+from datetime import UTC, datetime
 from types import SimpleNamespace
 
 import pytest
 
 from logctl.admin.catalogue.token import _period_ms
 from logctl.admin.configs.losses import short_retention_warnings
+from logctl.admin.groups.reset_request import moment
 from logctl.admin.topics import delete_records
 from logctl.client.positions import parse_time_ms
 from logctl.common.amounts import plain_setting
@@ -30,7 +32,7 @@ SPELLINGS = {
 
 @pytest.fixture(autouse=True)
 def fixed_time(monkeypatch):
-    monkeypatch.setattr(delete_records, "time", SimpleNamespace(time=lambda: NOW_S))
+    monkeypatch.setattr("logctl.client.positions.time", SimpleNamespace(time=lambda: NOW_S))
 
 
 def trim_age_ms(text):
@@ -103,3 +105,18 @@ def test_trim_accepts_ages_from_zero_and_stops_at_1970():
 
 def test_an_age_before_1970_is_the_first_timestamp():
     assert parse_time_ms("30000d ago") == 0
+
+
+def test_iso_durations_and_ages_work_everywhere():
+    assert (parse_duration_s("PT2H"), plain_setting("retention.ms", "PT2H")) == (7200, "7200000")
+    assert {parse_time_ms(text) for text in ("2h", "2h ago", "PT2H")} == {(NOW_S - 7200) * 1000}
+
+
+@pytest.mark.parametrize("read", [trim_age_ms, lambda text: moment(text, None)])
+def test_changes_refuse_seconds_since_1970_and_a_local_time_without_its_zone(read):
+    local = datetime.fromtimestamp(NOW_S + 3300, UTC).strftime("%Y-%m-%dT%H:%M")
+    for text, reason in ((local, "has no time zone"), ("@1700000000", "looks like seconds")):
+        with pytest.raises(UsageError, match=reason):
+            read(text)
+    for text in (f"{local}Z", f"{local}+01:00", "2999-01-01T00:00", "@1700000000000"):
+        assert read(text)

@@ -9,9 +9,10 @@ import pytest
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
-from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_iso_duration_ms, parse_scope
+from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_scope
 from logctl.admin.groups.reset_files import read_positions, write_positions
 from logctl.client.positions import Range, TopicPartition
+from logctl.common.durations import iso_span_ms
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 
 HELD: dict[TopicPartition, Range] = {("t", 0): Range(10, 100), ("t", 1): Range(0, 50), ("u", 0): Range(0, 7)}
@@ -152,13 +153,12 @@ def test_a_reset_of_share_groups_has_no_undo() -> None:
     [("P1D", 86_400_000), ("PT2H30M", 9_000_000), ("pt1.5s", 1500), ("-PT1M", -60_000), ("P1DT1S", 86_401_000)],
 )
 def test_durations_of_iso_8601(text: str, span_ms: int) -> None:
-    assert parse_iso_duration_ms(text) == span_ms
+    assert iso_span_ms(text) == span_ms
 
 
 @pytest.mark.parametrize("text", ["", "P", "PT", "1D", "P1H", "PT1D", "soon"])
 def test_what_is_no_duration(text: str) -> None:
-    with pytest.raises(UsageError):
-        parse_iso_duration_ms(text)
+    assert iso_span_ms(text) is None
 
 
 def test_scopes() -> None:
