@@ -79,6 +79,11 @@ class ResourceKind(NamedTuple):
     """(plan, session) -> plan. Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
     check_aim: str = ""
     """(plan, session) -> `Remains` events. Reads whether the operator's request is met (`changes/aims.py`)."""
+    contested_by: str = ""
+    """The kind of consequence which warns that a client keeps changing such a resource, and names the resource in the
+    field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
+    check_undo: str = ""
+    """(changes, snapshot). Refuses the undo of changes of this kind, with better advice than the general check."""
     check_stored_steps: str = ""
     """(steps, session, id of the undone plan or None). Refuses steps from a file or the journal that no longer fit."""
     preview_lines: str = ""

@@ -24,6 +24,7 @@ from logctl.admin.groups.listing import (
 )
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
 from logctl.admin.listings.listing import View
+from logctl.admin.listings.units import duration_text
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
@@ -65,6 +66,9 @@ Kinds = Annotated[
         "--type",
         aliases=("--group-type",),
     ),
+]
+Idle = Annotated[
+    str | None, Argument("Select only groups that have had neither a member nor a commit for this long.", "DURATION")
 ]
 LagLimit = Annotated[
     str | None, Argument("Show only groups whose total lag in records meets this condition, such as '>1000'.", "'>N'")
@@ -122,19 +126,30 @@ def _group_facts(row: ListedGroup) -> GroupFacts:
 
 
 @read(LISTED, example="--state empty -o name", fact=RowsFact("groups", GroupFacts, _group_facts))
-def list_(session: Session, groups: Patterns = (), *, state: States = None, kind: Kinds = None) -> View:
+def list_(
+    session: Session, groups: Patterns = (), *, state: States = None, kind: Kinds = None, idle: Idle = None
+) -> View:
     """List groups of every type, with their states.
 
+    --idle reads __consumer_offsets. A group that cannot be checked is named as an error, with exit code 4. The groups
+    of SQL queries and mirrors never count as idle. `logctl group delete` has the same option.
     Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
     """
     from logctl.admin.groups.groups import list_groups
     from logctl.common.patterns import is_pattern, report_listed
 
+    idle_s = None if idle is None else parse_duration_s(idle)
     found = list_groups(session.cluster, _selection(groups, (), state, kind), session.deadline)
     if not (state or kind or found.failures):
         names = [name for name in groups if not is_pattern(name)]
         report_listed(names, (group.name for group in found.groups), "group", session.cluster.warn_operator)
-    return LISTED.view([listed(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+    if idle_s is None:
+        return LISTED.view([listed(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+    from logctl.admin.groups.idle_groups import idle_groups
+
+    quiet, unknown = idle_groups(session, found.groups, idle_s)
+    view = LISTED.view([listed(group) for group in quiet], {**found.failures, **unknown}, cluster_id=found.cluster_id)
+    return view._replace(empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}")
 
 
 @read(DESCRIBED, example="billing")
@@ -445,21 +460,24 @@ def clone_offsets(
     return CloneOffsets(source, target, topic, patterns=topics_matching)
 
 
-@change(actions="group.delete", risk=Risk.DESTRUCTIVE, example={"groups": ["billing-canary"]})
+@change(actions="group.delete", risk=Risk.DESTRUCTIVE, example={"groups": ["billing-canary"]}, restricted_by=("idle",))
 def delete(
     groups: Groups = (),
     *,
     matching: Matching = (),
     all_groups: AllGroups = False,
+    idle: Idle = None,
     if_exists: Annotated[bool, Argument("Do not fail if a group does not exist.")] = False,
 ) -> Unresolved:
     """Delete empty groups and their committed offsets.
 
+    --idle narrows the selection: `--all-groups --idle 3d` deletes what `logctl group list --idle 3d` lists.
     Replaces kafka-consumer-groups --delete, kafka-share-groups --delete and kafka-streams-groups --delete.
     """
     from logctl.admin.groups.chosen import ChosenGroups, DeleteChosen
 
-    return DeleteChosen(ChosenGroups(groups, matching, all_groups), if_exists)
+    idle_s = None if idle is None else parse_duration_s(idle)
+    return DeleteChosen(ChosenGroups(groups, matching, all_groups), if_exists, idle_s)
 
 
 @change(actions="group.set_offsets", risk=Risk.DESTRUCTIVE, example={"group": "billing", "topic": ["orders"]})

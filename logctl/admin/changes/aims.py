@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.deadline import Deadline
@@ -28,3 +29,15 @@ def check_aims(plan: Plan, session: Session) -> Iterator[Remains]:
         except LogctlError as error:
             yield Remains(warning("unknown", f"the result could not be checked: {error.message}"))
         session.deadline.extend(deadline.elapsed_s)
+
+
+def contested(plan: Plan) -> dict[Resource, Consequence]:
+    """Return the plan's resources that a client keeps changing, each with the consequence that warns of this."""
+    resources = {change.resource for change in plan.changes}
+    return {
+        resource: entry
+        for kind in {resource.kind for resource in resources}
+        for entry in plan.consequences or ()
+        if entry.kind == resource_kind(kind).contested_by
+        if (resource := Resource(kind, entry.fields[kind])) in resources
+    }

@@ -28,7 +28,7 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from logctl.admin.changes.aims import check_aims
+from logctl.admin.changes.aims import check_aims, contested
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import (
     Action,
@@ -221,6 +221,7 @@ class _Run:
         self._failed: dict[Resource, LogctlError] = {}
         self._sentences = sentences
         self._seen: dict[Resource, State] = {}
+        self._contested = contested(plan)
         self._unmet: list[str] = []
         self._doubtful: set[Resource] = set()
         self._doubt: DeadlineExceeded | None = None

@@ -81,6 +81,9 @@ _KAFKA: Final = (
         shown_by="group describe",
         consequences=_assessors("offsets:of_offsets"),
         not_restored=("type",),
+        check_aim="logctl.admin.groups.overwritten:check_offsets",
+        contested_by="still-committing",
+        check_undo="logctl.admin.groups.overwritten:refuse_late_undo",
     ),
     ResourceKind(
         "member",

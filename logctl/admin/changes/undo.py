@@ -25,6 +25,7 @@ from logctl.admin.changes.state_check import (
     vanished_warnings,
 )
 from logctl.admin.changes.tier_undo import without_lower_retention
+from logctl.admin.plugins import load
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import concealed
 
@@ -81,6 +82,9 @@ class UndoPlan(NamedTuple):
     def _resources_to_undo(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
         touched = {resource for number in sent for resource in about(plan, plan.steps[number])}
         there = plan._replace(changes=tuple(change for change in plan.changes if change.resource in touched))
+        for kind in dict.fromkeys(change.resource.kind for change in there.changes):
+            if check := resource_kind(kind).check_undo:
+                load(check)([change for change in there.changes if change.resource.kind == kind], snapshot)
         states = standings(there, snapshot)
         self._refuse_made_again(there, snapshot)
         begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}

@@ -99,6 +99,7 @@ def _still_committing(session: Session, groups: Collection[str]) -> Iterator[Con
                 "its next commit overwrites this change, so stop that client first",
                 group=group,
                 last_commit_ms=recent.silent_since_ms,
+                interval_s=recent.interval_s or 0.0,
             )
 
 

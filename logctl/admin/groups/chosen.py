@@ -7,6 +7,7 @@ from typing import NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
+from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
 
@@ -48,15 +49,36 @@ class ChosenGroups(NamedTuple):
 
 
 class DeleteChosen(NamedTuple):
-    """Delete the groups chosen. With `if_exists` a name that does not exist is accepted."""
+    """Delete the groups chosen. With `if_exists` a name that does not exist is accepted. With `idle_s`, only the
+    groups that are known to have been idle for that long are deleted."""
 
     chosen: ChosenGroups
     if_exists: bool = False
+    idle_s: float | None = None
 
     def check(self) -> None:
         self.chosen.check()
 
     def resolve(self, session: Session) -> DeleteGroups:
         """Look up the selected groups, and return their deletion. Raises as `ChosenGroups.find`."""
+        if self.idle_s is not None:
+            return self._of_idle(session, self.idle_s)
         names = self.chosen.find(session, if_exists=self.if_exists)
-        return DeleteGroups(names, self.if_exists).resolve(session)
+        return DeleteGroups(names, self.if_exists, skip_live=self.chosen.every).resolve(session)
+
+    def _of_idle(self, session: Session, idle_s: float) -> DeleteGroups:
+        from logctl.admin.groups.idle_groups import idle_groups
+
+        listing = list_groups(session.cluster, GroupSelection(), session.deadline)
+        for failure in listing.failures.values():
+            raise failure
+        groups = {group.name: group for group in listing.groups}
+        names = tuple(groups) if self.chosen.every else self.chosen.find(session, if_exists=self.if_exists)
+        idle, unknown = idle_groups(session, [groups[name] for name in names if name in groups], idle_s)
+        if unknown and not idle:
+            raise next(iter(unknown.values()))
+        selected = (*(group.name for group in idle), *(name for name in names if name not in groups))
+        warnings = [f"groups that could not be checked are not deleted: {listed(unknown)}"] if unknown else []
+        if active := [name for name in self.chosen.names if name not in selected and name not in unknown]:
+            warnings.append(f"groups that are not idle are not deleted: {listed(active)}")
+        return DeleteGroups(selected, self.if_exists, tuple(groups), skip_live=True, warnings=tuple(warnings))

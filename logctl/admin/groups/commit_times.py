@@ -29,7 +29,7 @@ _RECENT_MS: Final = 30 * 60_000
 _COMMITS_KEPT: Final = 9
 _COMMITS_NEEDED: Final = 3
 _OFFSET_KEYS: Final = (b"\0\0", b"\0\x01")
-_RECORDS_SEARCHED: Final = 20_000
+_RECORDS_AT_ONCE: Final = 20_000
 
 
 class LoggedCommit(NamedTuple):
@@ -148,14 +148,16 @@ def group_activity(
         by_number = _by_partition(cluster, groups, deadline)
         held = _held(cluster, by_number, deadline)
         spots = {} if since_ms is None else spots_at(cluster, held, since_ms, False, deadline).found
-        for at, (first, end) in held.items():
-            span = Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ)
-            if at in spots:
-                span = Span(end if spots[at].offset < 0 else spots[at].offset, end, _RECORDS_SEARCHED)
-            if sample := glance(cluster, {at: span}, deadline).found.get(at):
+        spans = {at: Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ) for at, (first, end) in held.items()}
+        for at, spot in spots.items():
+            spans[at] = Span(held[at][1] if spot.offset < 0 else spot.offset, held[at][1], _RECORDS_AT_ONCE)
+        for at, span in sorted(spans.items(), key=lambda item: item[1].end - item[1].offset):
+            while sample := glance(cluster, {at: span}, deadline).found.get(at):
                 _add_activity(activity, sample.records, by_number[at[1]])
-                if at in spots and len(sample.records) < span.limit:
-                    activity.searched.update(by_number[at[1]])
+                if len(sample.records) < span.limit:
+                    activity.searched.update(by_number[at[1]] if at in spots else ())
+                    break
+                span = span._replace(offset=sample.records[-1].offset + 1)
     return activity
 
 

@@ -266,11 +266,14 @@ class DeleteOffsets(NamedTuple):
 
 class DeleteGroups(NamedTuple):
     """Delete groups with their positions. With `if_exists` those that do not exist are no mistake. `existing`: the
-    groups there are, for suggestions."""
+    groups there are, for suggestions. `skip_live`: groups with members are kept with a warning, instead of refused.
+    `warnings`: about groups that the selection has left out."""
 
     names: tuple[str, ...]
     if_exists: bool = False
     existing: tuple[str, ...] = ()
+    skip_live: bool = False
+    warnings: tuple[str, ...] = ()
 
     def check(self) -> None:
         """Accept any group name."""
@@ -283,9 +286,13 @@ class DeleteGroups(NamedTuple):
         return SnapshotRequest(resources=tuple(map(group_resource, self.names)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        title = "delete " + (f"group {self.names[0]}" if len(self.names) == 1 else f"{len(self.names)} groups")
-        changes, steps, notes = [], [], []
-        for name in self.names:
+        live = [name for name in self.names if self.skip_live and is_live(state_of_group(snapshot, name))]
+        names = [name for name in self.names if name not in live]
+        kept = (f"groups with members are not deleted: {listed(live, _NAMED)}",) if live else ()
+        title = "delete " + (f"group {names[0]}" if len(names) == 1 else f"{len(names)} groups")
+        changes, steps = [], []
+        notes = ["no group can be deleted"] if self.skip_live and not names else []
+        for name in names:
             state = state_of_group(snapshot, name)
             if state is None:
                 if not self.if_exists:
@@ -302,6 +309,7 @@ class DeleteGroups(NamedTuple):
             changes=tuple(changes),
             steps=tuple(steps),
             notes=tuple(notes),
+            warnings=(*self.warnings, *kept),
             cluster_id=snapshot.cluster_id,
             wants=self.wants(),
         )

@@ -92,6 +92,7 @@ class ResetGroups(NamedTuple):
     existing: tuple[str, ...] = ()
     remove_members: bool = False
     pending: frozenset[tuple[str, TopicPartition]] = frozenset()
+    warnings: tuple[str, ...] = ()
 
     def check(self) -> None:
         """Raise UsageError if there is no group to reset."""
@@ -105,7 +106,7 @@ class ResetGroups(NamedTuple):
         title = "reset " + (f"group {self.names[0]}" if len(self.names) == 1 else f"{len(self.names)} groups")
         changes: list[Change] = []
         steps: list[Step] = []
-        notes, warnings = [], []
+        notes, warnings = [], list(self.warnings)
         for name in self.names:
             state = state_of_group(snapshot, name)
             if state is not None and is_live(state) and not self.remove_members:

@@ -9,10 +9,10 @@ is it done here, so that the files are the same, byte for byte.
 from __future__ import annotations
 
 import csv
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import VALUES_MAX, too_many_values
@@ -43,11 +43,16 @@ def _quoted(text: str) -> str:
     return f'"{escaped}"'
 
 
-def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, dict[TopicPartition, int]]:
+def read_positions(
+    text: str, source: str, groups: Iterable[str], warn: Callable[[str], None] = lambda sentence: None
+) -> dict[str, dict[TopicPartition, int]]:
     """Return the offsets of `groups` in the file. Rows without a group are the only group's, and rows of other groups
-    are left out. Raises UsageError that names the line and the field."""
+    are left out. So are rows with an empty offset, which a warning names.
+
+    Raises UsageError that names the line and the field."""
     wanted = list(groups)
     positions: dict[str, dict[TopicPartition, int]] = {}
+    skipped: list[str] = []
     for number, row in _rows(text, source):
         where = f"{source}, line {number}"
         if len(row) == 3 and len(wanted) == 1:
@@ -57,12 +62,17 @@ def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, d
         elif len(row) != 4:
             raise UsageError(f"{where}: the row must be topic,partition,offset, but has {counted(len(row), 'field')}")
         group, topic, partition, offset = row
+        if not offset:
+            skipped += [f"{topic}:{partition} of group {group}"] if group in wanted and topic else []
+            continue
         place = topic, _number(partition, f"{where}: the partition", (1 << 31) - 1)
         if not topic:
             raise UsageError(f"{where}: the topic name is empty")
         if place in positions.get(group, {}):
             raise UsageError(f"{where}: partition {partition} of topic {topic} is named twice")
         positions.setdefault(group, {})[place] = _number(offset, f"{where}: the offset", _LARGEST_OFFSET)
+    if skipped:
+        warn(f"not reset, because {source} has no offset for them: {listed(skipped)}")
     return {group: positions[group] for group in wanted if group in positions}
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import observe
@@ -22,6 +22,7 @@ from logctl.admin.groups.reset import (
 )
 from logctl.admin.listings.units import time_reading
 from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
+from logctl.admin.wording import listed
 from logctl.client.positions import TopicPartition, parse_time_ms
 from logctl.common.durations import iso_span_ms, parse_duration_s
 from logctl.common.errors import UsageError
@@ -55,25 +56,30 @@ class ResetRequest(NamedTuple):
         if self.wait:
             wait_until_empty(session, names)
         filed: Mapping[str, Mapping[TopicPartition, int]] = {}
+        warnings: list[str] = []
         if self.file is not None:
-            filed = read_offsets_file(self.file, names)
+            filed = read_offsets_file(self.file, names, warnings.append)
             names = tuple(filed)
         if self.target.to is ResetTo.TIME:
             session.front_end.note(time_reading(self.target.value))
         scope = ResetScope(names, self.topics, skip_live=self.chosen.every)
         reset = prepare(session.cluster, scope, self.target, filed, session.deadline)
         existing = group_names(session.cluster, session.deadline)
-        return reset._replace(existing=existing, remove_members=self.remove_members)
+        return reset._replace(existing=existing, remove_members=self.remove_members, warnings=tuple(warnings))
 
 
-def read_offsets_file(path: str, names: tuple[str, ...]) -> dict[str, dict[TopicPartition, int]]:
+def read_offsets_file(
+    path: str, names: tuple[str, ...], warn: Callable[[str], None]
+) -> dict[str, dict[TopicPartition, int]]:
     from logctl.admin.groups.reset_files import read_positions
     from logctl.common.files.text import read_text, source_name
 
     source = source_name(path)
-    filed = read_positions(read_text(path, "--from-file"), source, names)
+    filed = read_positions(read_text(path, "--from-file"), source, names, warn)
     if not filed:
         raise UsageError(f"{source} has no offsets for group {' or '.join(names)}")
+    if absent := [name for name in names if name not in filed]:
+        warn(f"{source} has no offsets for these groups, which are not reset: {listed(absent)}")
     return filed
 
 

@@ -73,7 +73,7 @@ class ApplicationResetRequest(NamedTuple):
         if hidden.internal and (not self.selected or any(map(is_pattern, self.selected))):
             refusal = hidden.internal[self.name]
             raise AccessDenied(refusal.message, f"{refusal.hint}, or name each topic with --internal-topic")
-        filed = self._filed()
+        filed = self._filed(session)
         inputs = self.inputs or tuple(dict.fromkeys(topic for topic, _ in filed))
         inputs = inputs or self._committed_inputs(application, hidden.inputs)
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
@@ -91,10 +91,10 @@ class ApplicationResetRequest(NamedTuple):
             resets.append(prepare(cluster, _scope(self.name, self.intermediate), end, {}, deadline))
         return ResetApplication(self.name, tuple(resets), tuple(deleted), tuple(warnings), self.force)
 
-    def _filed(self) -> dict[TopicPartition, int]:
+    def _filed(self, session: Session) -> dict[TopicPartition, int]:
         if self.file is None:
             return {}
-        offsets = read_offsets_file(self.file, (self.name,))[self.name]
+        offsets = read_offsets_file(self.file, (self.name,), session.front_end.warn)[self.name]
         if absent := sorted(set(self.inputs) - {topic for topic, _ in offsets}):
             raise UsageError(f"the offsets file has no offsets for input topic {absent[0]}")
         return {at: offset for at, offset in offsets.items() if not self.inputs or at[0] in self.inputs}

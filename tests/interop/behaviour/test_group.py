@@ -12,13 +12,13 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
 import kafka
 import pytest
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 from support.clients.committed import Committed
 from support.clients.live_groups import dead_member, share_member
 from support.clusters.engine_matrix import APACHE, ONE_NODE, OURS, MatrixCluster, ReferenceClients, only
@@ -485,3 +485,49 @@ def test_a_watch_tells_a_round_a_line(cluster: MatrixCluster, logctl: Logctl, gr
     assert first["groups"][0]["produce_rate"] is None
     assert second["groups"][0]["produce_rate"] == 0
     assert second["groups"][0]["verdict"] == "stopped"
+
+
+@only(OURS, APACHE)
+def test_a_reset_that_a_running_job_overwrites_is_incomplete(logctl: Logctl, group: Group) -> None:
+    stopped = threading.Event()
+    with closing(Consumer({"bootstrap.servers": group.cluster.bootstrap, "group.id": group.name})) as job:
+
+        def commit(times: int) -> None:
+            for _ in range(times):
+                if stopped.wait(0.02):
+                    return
+                job.commit(offsets=[TopicPartition(group.topic, 0, 7)], asynchronous=False)
+
+        commit(3)
+        thread = threading.Thread(target=commit, args=(10_000,))
+        thread.start()
+        try:
+            reset = logctl("group", "reset", group.name, "--all-topics", "--to-earliest", "-y", "-o", "json", code=4)
+        finally:
+            stopped.set()
+            thread.join()
+    [remaining] = reset.json["remaining"]
+    assert (remaining["kind"], reset.json["complete"]) == ("offsets-overwritten", False)
+    assert reset.err.count(f"{group.topic}:0 is at 7") == 1
+    [plan] = logctl("audit", "show", "last", "-o", "json").json["plans"]
+    assert (plan["state"], plan["remaining"]) == ("partly done", [remaining])
+    hint = f"{group.name},{group.topic},1,5 | logctl group reset {group.name} --from-file"
+    assert hint in logctl("audit", "undo", "last", "-y", code=9).err
+
+
+@only(OURS, APACHE)
+def test_only_groups_that_are_known_to_be_idle_are_listed_and_deleted(
+    logctl: Logctl, group: Group, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def idle(duration: str, code: int = 0) -> list[str]:
+        return logctl("group", "list", group.name, "--idle", duration, "-o", "name", code=code).out.split()
+
+    monkeypatch.setattr("logctl.admin.groups.commit_times._RECORDS_AT_ONCE", 50)
+    assert idle("1h") == []
+    assert "not idle" in logctl("group", "delete", group.name, "--idle", "1h", "-y").err
+    assert idle("1ms") == [group.name]
+    with monkeypatch.context() as unreadable:
+        unreadable.setattr("logctl.admin.groups.commit_times.OFFSETS_TOPIC", "hidden-offsets")
+        assert idle("1ms", code=4) == []
+        logctl("group", "delete", group.name, "--idle", "1ms", "-y", code=1)
+    assert "deleted group" in logctl("group", "delete", "--matching", group.name, "--idle", "1ms", "-y").err

@@ -11,6 +11,7 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
 from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_scope
 from logctl.admin.groups.reset_files import read_positions, write_positions
+from logctl.admin.groups.reset_request import read_offsets_file
 from logctl.client.positions import Range, TopicPartition
 from logctl.common.durations import iso_span_ms
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
@@ -242,3 +243,15 @@ def test_groups_are_deleted() -> None:
     assert plan.notes == ("group b does not exist",)
     with pytest.raises(OperationFailed, match="group b does not exist"):
         DeleteGroups(("a", "b")).plan(seen(a=group(), b=None))
+
+
+def test_deleting_all_groups_keeps_those_with_members() -> None:
+    plan = DeleteGroups(("g", "h"), skip_live=True).plan(seen(g=group("Stable", members=("m",)), h=group(t_0=1)))
+    assert (list(moved(plan)), plan.warnings) == (["h"], ("groups with members are not deleted: g",))
+
+
+def test_rows_without_an_offset_and_groups_without_a_row_are_named(tmp_path) -> None:
+    file, warnings = tmp_path / "lag.csv", []
+    file.write_text("group,topic,partition,committed,lag\ng,t,0,5,1\ng,t,1,,\nh,,,,\nother,t,0,,\n")
+    assert read_offsets_file(str(file), ("g", "h"), warnings.append) == {"g": {("t", 0): 5}}
+    assert [text.rpartition(": ")[2] for text in warnings] == ["t:1 of group g", "h"]

@@ -1,0 +1,46 @@
+"""Which groups have had neither members nor commits for a time."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups.commit_times import group_activity
+from logctl.client.admin.group_kinds import IDLE_STATES
+from logctl.client.admin.groups import GroupOverview
+from logctl.client.deadline import Deadline, now_ms
+from logctl.common.errors import LogctlError, OperationFailed
+
+_SERVICE_GROUPS: Final = ("logctl-sql-", "logctl-mirror.")
+"""A paused or quiet service still needs the offsets of its groups."""
+
+
+class IdleGroups(NamedTuple):
+    groups: list[GroupOverview]
+    unknown: dict[str, LogctlError]
+
+
+def idle_groups(session: Session, groups: Sequence[GroupOverview], idle_s: float) -> IdleGroups:
+    """Return the groups without a member or a commit in the last `idle_s`, and an error for each group of which that is
+    unknown. The search has a timeout of its own."""
+    empty = {
+        group.name: group
+        for group in groups
+        if group.state.lower() in (*IDLE_STATES, "") and not group.name.startswith(_SERVICE_GROUPS)
+    }
+    deadline = Deadline(session.timeout_s, whole=session.deadline)
+    activity = group_activity(session.cluster, empty, deadline, max(0, now_ms() - round(idle_s * 1000)))
+    session.deadline.extend(deadline.elapsed_s)
+    active = activity.changed.union(name for name, _ in activity.commits_ms)
+    result = IdleGroups([], {})
+    for name in (name for name in empty if name not in active):
+        doubt = f"it is unknown whether group {name} is idle"
+        if not empty[name].state:
+            result.unknown[name] = OperationFailed(f"{doubt}: the cluster does not list the states of groups")
+        elif name in activity.searched:
+            result.groups.append(empty[name])
+        else:
+            hint = "raise --timeout" if deadline.expired else "this needs the right to read that topic"
+            result.unknown[name] = OperationFailed(f"{doubt}: __consumer_offsets could not be read", hint)
+    return result
