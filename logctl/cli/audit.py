@@ -11,17 +11,19 @@ from logctl.admin.changes.listing import LISTED, UNNAMED, OfJournal, ShownPlan, 
 from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
-from logctl.cli.shell import output
+from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import History
+    from logctl.admin.contexts.target import ClusterTarget
 
 PlanId = Annotated[
     str | None,
     typer.Argument(
-        metavar="ID", help="Id of a change from `logctl audit list`, a prefix of the id, or 'last' for the newest."
+        metavar="ID",
+        help="Id of a change from `logctl audit list`, a prefix of the id, or 'last' for the cluster's newest.",
     ),
 ]
 
@@ -86,31 +88,55 @@ def list_command(
         int | None,
         typer.Option("-n", "--limit", metavar="N", help="List only the N newest recorded cluster changes.", min=1),
     ] = None,
+    bootstrap: options.Bootstrap = None,
+    context: options.ContextName = None,
+    all_clusters: options.AllClusters = False,
 ) -> View:
     """List the cluster changes made with logctl from this machine, the newest last.
 
+    -b, -C and their variables select a cluster, and on a terminal so does the current context.
     Apache Kafka's tools have no equivalent: they keep no journal of changes.
 
     \b
     Example:
       logctl audit list --state interrupted
     """
+    from logctl.admin.changes.recorded_clusters import context_names
+    from logctl.cli.shell.journal_selection import records_to_list
+
     history = _history()
     wanted = _states(state)
-    records = [one for one in history.records if not wanted or one.state in wanted]
+    selected = records_to_list(history.records, bootstrap, context, all_clusters=all_clusters)
+    records = [record for record in selected if not wanted or record.state in wanted]
     items = [listed(one) for one in records[-limit if limit else 0 :]]
-    return LISTED.view(items, **_of_journal(history))
+    names = context_names(history.records)
+
+    def where(plan: Any) -> object:
+        return plan["context"] or names.get(plan["cluster_id"]) or plan["bootstrap"]
+
+    columns = [
+        column._replace(cell=where, value=column.cell) if column.title == "WHERE" else column
+        for column in LISTED.columns
+    ]
+    return LISTED.view(items, **_of_journal(history))._replace(columns=columns)
 
 
 @local_listing(SHOWN)
-def show_command(session: None, plan_id: PlanId = None) -> View:
+def show_command(
+    session: None,
+    plan_id: PlanId = None,
+    bootstrap: options.Bootstrap = None,
+    context: options.ContextName = None,
+) -> View:
     """Show a recorded change: who made it, the outcome of each step, and the previous state of the resources.
 
     \b
     Example:
       logctl audit show last
     """
-    history = _history()
+    from logctl.admin.contexts.target import ClusterTarget
+
+    history = _history_for(plan_id, ClusterTarget(bootstrap, context), is_confirmed=True)
     return SHOWN.view([shown(history.find(required(plan_id, UNNAMED)))], **_of_journal(history))
 
 
@@ -132,7 +158,8 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
-    record = _history().to_resume(required(plan_id, UNNAMED))
+    history = _history_for(plan_id, call.target, is_confirmed=call.flags.yes)
+    record = history.to_resume(required(plan_id, UNNAMED))
     with connected(journalled_target(call.target, record), call.timeout) as session:
         return carry_out(plan_resume(session, record, Origin(call.flags.command)), call.flags)
 
@@ -153,7 +180,8 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
-    record = _history().to_undo(required(plan_id, UNNAMED))
+    history = _history_for(plan_id, call.target, is_confirmed=call.flags.yes)
+    record = history.to_undo(required(plan_id, UNNAMED))
     with connected(journalled_target(call.target, record), call.timeout) as session:
         return carry_out(plan_undo(session, record, Origin(call.flags.command)), call.flags)
 
@@ -170,6 +198,15 @@ def _history() -> History:
         lines = "1 audit journal line" if history.damaged == 1 else f"{history.damaged} audit journal lines"
         output.warn(f"{Journal().path}: {lines} cannot be read, possibly after a crash; the other entries are shown")
     return history
+
+
+def _history_for(plan_id: str | None, target: ClusterTarget, *, is_confirmed: bool) -> History:
+    """Return the plans among which the id is looked up: for 'last', those of the selected cluster."""
+    from logctl.cli.shell.journal_selection import records_to_search
+
+    history = _history()
+    records = records_to_search(history.records, plan_id or "", target, is_confirmed=is_confirmed)
+    return history._replace(records=records)
 
 
 def _states(given: list[str] | None) -> set[str]:

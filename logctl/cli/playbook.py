@@ -11,7 +11,7 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PLANNED, PLAYBOOKS, RUNS, ShownPlaybook, planned_item, run_item, shown
-from logctl.cli.shell import output
+from logctl.cli.shell import options, output
 from logctl.cli.shell.command import (
     CommonOptions,
     cluster_command,
@@ -208,7 +208,7 @@ def resume(
     from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
     from logctl.cli.shell.session import connected
 
-    record = _settled(run_id, "resumed")
+    record = _settled(call, run_id, "resumed")
     if record.state == DONE:
         output.note(f"playbook run {record.run_id} is done; nothing to do")
         return Exit.DONE
@@ -239,7 +239,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
     from logctl.cli.shell.session import connected
 
-    record = _settled(run_id, "rolled back")
+    record = _settled(call, run_id, "rolled back")
     playbook = recorded_playbook(record)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
@@ -298,7 +298,12 @@ def rehearse(
 
 
 @local_listing(RUNS)
-def history(session: None) -> View:
+def history(
+    session: None,
+    bootstrap: options.Bootstrap = None,
+    context: options.ContextName = None,
+    all_clusters: options.AllClusters = False,
+) -> View:
     """List the playbook runs started on this machine, the newest last.
 
     \b
@@ -307,8 +312,10 @@ def history(session: None) -> View:
     """
     from logctl.admin.changes.journal import Journal
     from logctl.admin.playbooks.runs import read_runs
+    from logctl.cli.shell.journal_selection import records_to_list
 
-    return RUNS.view([run_item(one) for one in read_runs(Journal()).records])
+    records = records_to_list(read_runs(Journal()).records, bootstrap, context, all_clusters=all_clusters)
+    return RUNS.view([run_item(record) for record in records])
 
 
 # -- how it is done ----------------------------------------------------------------------------------------------------
@@ -393,18 +400,15 @@ def _carry_out(
     approve: bool,
     record: PlaybookRecord | None = None,
 ) -> int:
+    from logctl.admin.changes.state_check import refuse_other_cluster
     from logctl.admin.playbooks.run import PlaybookRun
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
 
     planned = _planned(session, playbook, values, record)
     whole = planned.whole()
-    if record is not None and record.cluster_id != whole.cluster_id:
-        raise UsageError(
-            f"playbook run {record.run_id} started on cluster {record.cluster_id}, but logctl is connected to "
-            f"cluster {whole.cluster_id}",
-            "use -b or -C to name the cluster on which the playbook run started",
-        )
+    if record is not None:
+        refuse_other_cluster(record.cluster_id, whole.cluster_id, f"playbook run {record.run_id}")
     show_plan(planned, verbose=call.flags.verbose)
     if planned.refusals:
         first = planned.refusals[0]
@@ -438,13 +442,16 @@ def _front(
     return PlaybookFront(approval, call.flags.command, machines(asking, playbook))
 
 
-def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
+def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookRecord:
     """The run, unless another process carries it out or it was taken back. Raises Declined."""
     from logctl.admin.changes.history import RUNNING, UNDONE
     from logctl.admin.changes.journal import Journal
-    from logctl.admin.playbooks.runs import read_runs
+    from logctl.admin.playbooks.runs import PlaybookRuns, read_runs
+    from logctl.cli.shell.journal_selection import records_to_search
 
-    record = read_runs(Journal()).find(required(run_id, _NO_RUN))
+    wanted = required(run_id, _NO_RUN)
+    records = records_to_search(read_runs(Journal()).records, wanted, call.target, is_confirmed=call.flags.yes)
+    record = PlaybookRuns(records).find(wanted)
     if record.state == RUNNING:
         raise Declined(
             f"playbook run {record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",

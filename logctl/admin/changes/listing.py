@@ -151,11 +151,10 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
         Change(Resource(change["kind"], change["name"]), change["before"], change["after"])
         for change in plan["changes"]
     )
-    target = plan["context"] or plan["bootstrap"] or "a service"
+    target = plan["context"] or f"{plan['bootstrap'] or 'a service'}, cluster {plan['cluster_id'] or '(unknown)'}"
     lines = [
         f"{plan['name']}  {plan['title']}: {plan['state']}",
-        f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} "
-        f"on {target}, cluster {plan['cluster_id'] or '(unknown)'}",
+        f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} on {target}",
         *(f"resumed by {user}" for user in plan["resumed_by"]),
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),

@@ -228,8 +228,16 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
 
 def refuse_other_cluster(planned: str | None, connected: str | None, whose: str) -> None:
     """Raise UsageError when a plan was made for another cluster than the one that answers."""
-    if planned is not None and connected is not None and planned != connected:
-        raise UsageError(
-            f"{whose} was made for cluster {planned}, but the connected cluster is {connected}",
-            "use -b or -C to connect to the cluster that the plan was made for",
-        )
+    if planned is None or connected is None or planned == connected:
+        return
+    from logctl.admin.changes.history import read_history
+    from logctl.admin.changes.journal import Journal
+    from logctl.admin.changes.recorded_clusters import context_names
+
+    names = context_names(read_history(Journal()).records)
+    option = f"-C {names[planned]}" if planned in names else "-b or -C"
+    raise UsageError(
+        f"{whose} was made for cluster {names.get(planned, planned)}, "
+        f"but the connected cluster is {names.get(connected, connected)}",
+        f"use {option} to connect to the cluster that the plan was made for",
+    )

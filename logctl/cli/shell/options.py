@@ -109,3 +109,4 @@ Verbose = Annotated[
 ExitCode = Annotated[bool, typer.Option("--exit-code", help="With --dry-run: exit with code 3 if changes are planned.")]
 
 DEFAULT_TIMEOUT: Final = "30s"
+AllClusters = Annotated[bool, typer.Option("--all-clusters", help="List all clusters, whichever is selected.")]

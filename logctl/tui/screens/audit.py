@@ -72,7 +72,6 @@ def _resume(dashboard: Dashboard, items: Sequence[Item]) -> None:
 class AuditView(ResourceView):
     name = "audit"
     title = "Changes"
-    local = True
     actions = (
         Action("audit.show", "Show the plan's steps", _show, "enter", ONE),
         Action("audit.undo", "Undo", _undo, "u", ONE, ("audit", "undo")),
@@ -120,7 +119,7 @@ class AuditView(ResourceView):
         return change_style(item) in (ALERT, WARNING)
 
     def notice(self) -> str:
-        return "no changes to this cluster are recorded on this machine; `logctl audit list` covers all clusters"
+        return "no changes to this cluster are recorded on this machine; see `logctl audit list --all-clusters`"
 
     def command(self) -> str:
         return "logctl audit list"

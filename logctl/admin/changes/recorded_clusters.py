@@ -1,0 +1,59 @@
+"""The clusters of the journal: which records belong to a selected cluster, and which context names a cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from typing import Protocol, TypeVar
+
+from logctl.admin.contexts.contexts import load
+from logctl.admin.contexts.target import ClusterTarget, RecordedCluster
+from logctl.common.errors import UsageError
+
+
+class JournalRecord(RecordedCluster, Protocol):
+    """A plan or a playbook run."""
+
+    @property
+    def cluster_id(self) -> str | None: ...
+
+
+Record = TypeVar("Record", bound=JournalRecord)
+
+
+def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callable[[], str | None]) -> list[Record]:
+    """Return the records of the cluster that the target's address or context names.
+
+    The cluster may be down, so its id comes from the context, or from the newest record with that context or address.
+    Only otherwise is `read_id` called. A change of a service that names no cluster belongs to every cluster.
+    """
+    context = load().named(target.context) if target.context and not target.bootstrap else None
+    addresses = set(filter(None, ((context.bootstrap_servers if context else target.bootstrap) or "").split(",")))
+
+    def is_reached_alike(record: Record) -> bool:
+        has_address = not addresses.isdisjoint(record.bootstrap.split(","))
+        if context is not None and record.context is not None:
+            return record.context == context.name  # two contexts may reach two clusters through one tunnel
+        return has_address
+
+    alike = [record for record in records if is_reached_alike(record)]
+    known_ids = (context.cluster_id if context else None, *(record.cluster_id for record in reversed(alike)))
+    cluster_id = next(filter(None, known_ids), None) or (read_id() if records and not alike else None)
+
+    def belongs(record: Record) -> bool:
+        if record.cluster_id is not None:
+            return record.cluster_id == cluster_id
+        return is_reached_alike(record) or not (record.context or record.bootstrap)
+
+    return list(filter(belongs, records))
+
+
+def context_names(records: Iterable[JournalRecord]) -> dict[str, str]:
+    """Return an existing context for each cluster id that the contexts or their newest records show."""
+    last_ids = {record.context: record.cluster_id for record in records if record.cluster_id}
+    names: dict[str, str] = {}
+    with suppress(UsageError):
+        for name, context in load().contexts.items():
+            if cluster_id := context.cluster_id or last_ids.get(name):
+                names.setdefault(cluster_id, name)
+    return names
