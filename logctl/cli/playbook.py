@@ -244,7 +244,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
         back = with_consequences(plan_rollback(session, playbook, record), session)
-        show_plan(back, "take back", verbose=call.flags.verbose)
+        show_plan(back, "take back", verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
         if call.flags.dry_run:
             return _dry(back, call)
         whole = back.whole("take back")
@@ -409,7 +409,7 @@ def _carry_out(
     whole = planned.whole()
     if record is not None:
         refuse_other_cluster(record.cluster_id, whole.cluster_id, f"playbook run {record.run_id}")
-    show_plan(planned, verbose=call.flags.verbose)
+    show_plan(planned, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
     if planned.refusals:
         first = planned.refusals[0]
         message = f"playbook step {first.key} would be refused: {first.sentences[0]}"
@@ -423,6 +423,14 @@ def _carry_out(
     going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve), record)
     account.follow(going.events(whole))
     return Exit.DONE
+
+
+def _is_confirmed(call: CommonOptions, session: Session) -> bool:
+    """Return whether the flags start the run without a question."""
+    from logctl.admin.changes.guard import TYPE_NAME
+
+    flags = call.flags
+    return not flags.dry_run and (flags.confirmed is not None or (flags.yes and session.guard != TYPE_NAME))
 
 
 def _dry(planned: PlaybookPlan, call: CommonOptions) -> int:

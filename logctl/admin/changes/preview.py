@@ -17,12 +17,16 @@ from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
+from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.text import neutral
 from logctl.admin.plugins import load
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 
 _SHOWN: Final = 20
+_ROWS_SHOWN: Final = 11
+"""With the title, the consequences and the question, a table of this length fits a terminal of 24 lines."""
 _TITLE_CELLS: Final = 100
+_TABLED_NOUNS: Final = {"config.change": "settings", "group.set_offsets": "offsets"}
 INDENT: Final = "  "
 SHELL_HINT: Final = "-v shows all"
 
@@ -108,7 +112,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
     steps = [
         *map(PreviewLine, (*service_lines(plan), *plan.summary)),
         *_cut(notes, "note", more),
-        *_step_lines(plan, unlisted, more, shows_title=shows_title),
+        *_step_lines(plan if verbose else _without_tabled(plan, tabled), unlisted, more, shows_title=shows_title),
     ]
     return Preview(
         plan.title,
@@ -222,9 +226,24 @@ def _rest(count: int, noun: str, more: str | None, lead: str = "") -> list[Previ
 
 
 def _shown_table(table: PreviewTable, more: str | None) -> tuple[PreviewTable, list[PreviewLine]]:
-    rows = table.rows if more is None or len(table.rows) <= _SHOWN + 1 else table.rows[:_SHOWN]
+    rows = table.rows if more is None or len(table.rows) <= _ROWS_SHOWN + 1 else table.rows[:_ROWS_SHOWN]
     legend = [PreviewLine(table.legend, LineRole.ASIDE)] if table.legend else []
     return table._replace(rows=rows), [*_rest(len(table.rows) - len(rows), "row", more), *legend]
+
+
+def _without_tabled(plan: Plan, tabled: set[Resource]) -> Plan:
+    """Return the plan with shorter sentences for the steps whose offsets or settings a table shows."""
+
+    def shortened(step: Step) -> Step:
+        noun = _TABLED_NOUNS.get(step.action)
+        if noun is None or not step.about or not tabled.issuperset(step.about):
+            return step
+        if step.arguments.get("remove_members"):
+            return step._replace(sentence=f"remove the members of {step.about[0]}, and change its offsets")
+        is_whole_plan = len(plan.steps) == 1
+        return step._replace(sentence=plan.title if is_whole_plan else f"change the {noun} of {listed(step.about)}")
+
+    return plan._replace(steps=tuple(map(shortened, plan.steps)))
 
 
 def _step_lines(
@@ -252,7 +271,7 @@ def _step_line(step: Step, *, is_marked: bool) -> PreviewLine:
     gates = f" (once the cluster passes the health {checks} named {', '.join(step.gates)})" if step.gates else ""
     undo = "" if step.undo is not None else ", cannot be undone"
     mark = f" [{step.risk.name.lower()}{undo}]" if is_marked and step.risk is not Risk.SAFE else ""
-    return PreviewLine(step.sentence + gates, mark=mark, risk=step.risk)
+    return PreviewLine(with_units(step.sentence) + gates, mark=mark, risk=step.risk)
 
 
 def _texts(step: Step) -> Iterator[PreviewLine]:

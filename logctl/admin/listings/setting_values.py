@@ -27,3 +27,13 @@ def readable_value(name: str, value: str | None) -> str | None:
     if name.endswith(("bytes.per.second", "throttled.rate")):
         return rate_text(number)
     return size_text(number) if _SIZES.fullmatch(name) else None
+
+
+def with_units(sentence: str) -> str:
+    """Return the sentence with the unit after each setting's value: 'set retention.ms=604800000 (7 d)'."""
+
+    def annotated(setting: re.Match[str]) -> str:
+        readable = readable_value(setting[1], setting[2])
+        return f"{setting[0]} ({readable})" if readable else setting[0]
+
+    return re.sub(r"\b([a-z.]+)=(-?[0-9]+)\b(?! \(\d)", annotated, sentence)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 from logctl.admin.changes.consequence import ListedConsequence, consequences_cell
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing
+from logctl.admin.listings.setting_values import with_units
 
 if TYPE_CHECKING:
     from logctl.admin.playbooks.model import Playbook, PlaybookParameter
@@ -101,7 +102,12 @@ PLANNED: Final = Listing(
         plain("TITLE", "title", prose=True),
         plain("STATE", "state"),
         plain("RISK", "risk", spare=DETAIL),
-        Column("WHAT", lambda one: "; ".join(one["sentences"]) or None, prose=True),
+        Column(
+            "WHAT",
+            lambda one: with_units("; ".join(one["sentences"])) or None,
+            prose=True,
+            value=lambda step: "; ".join(step["sentences"]) or None,
+        ),
         Column("CONSEQUENCES", lambda step: consequences_cell(step["consequences"]), wide=True, prose=True),
     ),
     also=OfPlannedPlaybook,

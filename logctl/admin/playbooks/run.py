@@ -96,10 +96,12 @@ class PlaybookBegun(NamedTuple):
 
 
 class PlaybookStepChanged(NamedTuple):
-    """A step has begun or ended. `sentences`: what came of it."""
+    """A step has begun or ended. `sentences`: what came of it. `is_unnamed`: the title is only the name of the
+    step's command."""
 
     record: PlaybookStepRecord
     sentences: tuple[str, ...] = ()
+    is_unnamed: bool = False
 
 
 class PlaybookProgress(NamedTuple):
@@ -317,6 +319,8 @@ class PlaybookRun:
             raise
         attempt = self._step_records[key].attempt
         done = self._note(PlaybookStepRecord(key, title, DONE, value if step.register else None, attempt=attempt))
+        if isinstance(step.kind, ChangeStep):
+            done = done._replace(is_unnamed=title == f"{step.kind.noun} {step.kind.verb}")
         if not isinstance(step.kind, TellStep):
             yield done._replace(sentences=("nothing to do", *self._notes.pop(key, ())) if value == UNCHANGED else ())
         return value

@@ -10,6 +10,7 @@ from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Ver
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.changes.preview import SHELL_HINT, consequence_lines, history_text, lines_text
+from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
 from logctl.admin.playbooks.model import SECRET, PlaybookParameter
@@ -48,16 +49,19 @@ def show_consequences(plan: PlaybookPlan, *, verbose: bool = True) -> None:
         print(lines_text(lines, output.terminal_width(), "  "), file=sys.stderr, flush=True)
 
 
-def show_plan(plan: PlaybookPlan, verb: str = "run", *, verbose: bool = False) -> None:
-    """Print what is about to happen to stderr: title and risk, the consequences, and the steps."""
+def show_plan(plan: PlaybookPlan, verb: str = "run", *, verbose: bool = False, is_confirmed: bool = False) -> None:
+    """Print what is about to happen to stderr: title and risk, the consequences, and the steps. The steps of a
+    confirmed plan are left out, because each is reported when it runs."""
     whole = plan.whole(verb)
     if whole.steps:
         output.note(f"{whole.title}    {whole.risk.name.lower()}")
         output.note("")
     show_consequences(plan, verbose=verbose)
+    if is_confirmed and not (verbose or plan.refusals):
+        return
     steps = [step for step in plan.steps if step.state != TOLD] if whole.steps or plan.refusals else []
     for step in steps if verbose else steps[:_SHOWN]:
-        what = "; ".join(step.sentences)
+        what = with_units("; ".join(step.sentences))
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
     if verbose:
@@ -125,8 +129,9 @@ class PlaybookAccount:
             self._pulse.doing = f"playbook step {record.key}: {record.title}"
             if self._seen > _SEEN_SHOWN:
                 self._pulse.print_line(f"{record.key}  and {self._seen - _SEEN_SHOWN} more")
+            is_reported = event.is_unnamed and self._seen > 0
             self._seen = 0
-            if record.state != "begun":
+            if record.state != "begun" and not is_reported:
                 what = f" ({'; '.join(event.sentences)})" if event.sentences else ""
                 self._pulse.print_line(f"{record.key}  {record.title}: {record.state}{what}")
         elif isinstance(event, PlaybookRollsBack):

@@ -327,7 +327,7 @@ def test_a_group_is_moved(logctl: Logctl, group: Group, words: tuple[str, ...], 
 def test_a_reset_is_previewed_planned_and_can_be_narrowed(logctl: Logctl, group: Group, tmp_path: Path) -> None:
     only_one = "group", "reset", "--group", group.name, "--topic", f"{group.topic}:1", "--to-earliest"
     preview = logctl(*only_one, "--dry-run")
-    assert f"reset the offsets of group {group.name}: {group.topic}:1 5 -> 0 (-5)" in preview.out
+    assert f"{group.name} {group.topic} 1 5 0 -5" in " ".join(preview.out.split())
     assert group.committed.look() == {0: 5, 1: 5}
     plan = tmp_path / "plan.json"
     plan.write_text(logctl(*only_one, "--dry-run", "-o", "json").out)

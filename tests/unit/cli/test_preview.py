@@ -73,7 +73,7 @@ def test_long_lists_are_cut_with_a_count_but_keep_the_riskiest_step() -> None:
     changes = (moved(BILLING, None, {f"orders-{number}": 1 for number in range(30)}),)
     plan = Plan("apply", changes, steps, consequences=tuple(note("n", f"note {number}") for number in range(25)))
     short, whole = plan_text(plan), plan_text(plan, verbose=True)
-    for text in ("30 more steps", "10 more rows", "5 more notes", "delete [destructive, cannot be undone]"):
+    for text in ("30 more steps", "19 more rows", "5 more notes", "delete [destructive, cannot be undone]"):
         assert text in short
     assert [text in whole for text in ("more", "create 48", "note 24")] == [False, True, True]
 
