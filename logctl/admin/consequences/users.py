@@ -11,7 +11,7 @@ from logctl.admin.access.quotas import Quota, list_quotas, subject_arguments, su
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
-from logctl.admin.consequences.acls import planned_rules
+from logctl.admin.consequences.kept_access import planned_rules
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.tokens import list_tokens
