@@ -456,7 +456,7 @@ class _Run:
             kinds = {Declined if isinstance(error, GateRefusal) else type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
             raise _joined(kind, [str(error) for error in errors])
-        raise PartialFailure(f"{len(failed)} of {changes} changes failed", sentences)
+        raise PartialFailure(f"{len(failed)} of {changes} changes failed", [*sentences, *self._unmet])
 
 
 def _joined(kind: type[LogctlError], sentences: Sequence[str]) -> LogctlError:

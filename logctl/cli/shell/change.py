@@ -98,7 +98,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     if flags.dry_run:
         return _preview(run, flags)
     answer = _confirmed(run, flags)
-    account = Account(run.plan)
+    account = Account(run.plan, verbose=flags.verbose)
     if not run.plan.steps and run.origin.resumes is None:
         return _nothing_to_do(account, flags)
     try:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sys
 import threading
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
@@ -35,6 +36,7 @@ from logctl.cli.shell.output import Format, Progress
 from logctl.common.errors import DeadlineExceeded, LogctlError
 from logctl.security.secrets import concealed
 
+_RESULTS_SHOWN: Final = 12
 _EVERY_S: Final = 1.0
 _CHANGES: Final = (
     plain("KIND", "kind"),
@@ -49,7 +51,7 @@ class Account:
     """What has happened so far. The events are put in one after the other; as a context, it shows once a second what
     is going on."""
 
-    def __init__(self, plan: Plan) -> None:
+    def __init__(self, plan: Plan, *, verbose: bool = False) -> None:
         self.plan = plan
         self.plan_id: str | None = None
         self.begun = False
@@ -57,6 +59,9 @@ class Account:
         self.accepted: dict[Resource, None] = {}
         self.failed: dict[Resource, LogctlError] = {}
         self._remaining: list[Remains] = []
+        self._shows_all = verbose or not sys.stderr.isatty()
+        self._counts: Counter[str] = Counter()
+        self._unprinted = 0
         self._pulse = Pulse()
         self._step = self._sentence = ""
         self._under_way: Progressed | None = None
@@ -68,6 +73,9 @@ class Account:
 
     def __exit__(self, *_: object) -> None:
         self._pulse.stop()
+        if self._unprinted:
+            hint = f"; `logctl audit show {self.plan_id}` lists all" if self.plan_id else ""
+            output.note(f"and {counted(self._unprinted, 'more change')}{hint}")
 
     def add(self, event: Event) -> None:
         if isinstance(event, PlanBegun):
@@ -93,9 +101,18 @@ class Account:
             )
         elif isinstance(event, Verified):
             self.seen.append(event)
-            self._pulse.print_line(outcome(event))
+            self._print_result(event)
         else:
             self._warn_of(event)
+
+    def _print_result(self, event: Verified) -> None:
+        """Print a verified change. Of many changes of one kind a terminal gets only the first, and those that their
+        action has explained."""
+        self._counts[event.change.resource.kind] += 1
+        if self._shows_all or event.sentence or self._counts[event.change.resource.kind] <= _RESULTS_SHOWN:
+            self._pulse.print_line(outcome(event))
+        else:
+            self._unprinted += 1
 
     def _warn_of(self, event: Remains | Unjournalled | Unwritten) -> None:
         if isinstance(event, Remains):

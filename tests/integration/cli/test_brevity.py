@@ -5,6 +5,11 @@ import math
 from support.clusters.node import running_node
 from support.command_runner import run_command
 
+from logctl.admin.changes.events import Verified
+from logctl.admin.changes.operation import Change, Plan
+from logctl.admin.changes.snapshot import Resource
+from logctl.cli.shell.progress import Account
+
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
@@ -62,3 +67,11 @@ def test_usual_changes_fit_the_screen_and_repeat_nothing(tmp_path, monkeypatch):
                 assert sum(math.ceil(len(line) / 80) or 1 for line in lines) <= 24, text
                 assert all(lines.count(line) == 1 for line in lines if line), text
                 assert not figure or " ".join(text.split()).count(figure) == 1, text
+
+
+def test_a_terminal_gets_the_first_results_of_many(capsys, monkeypatch):
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
+    with Account(Plan("delete topics")) as account:
+        for number in range(30):
+            account.add(Verified(Change(Resource("topic", f"t{number}"), {}, None), None))
+    assert capsys.readouterr().err.endswith("deleted topic t11\nand 18 more changes\n")
