@@ -25,6 +25,7 @@ from logctl.admin.wording import counted, listed
 _SHOWN: Final = 20
 _ROWS_SHOWN: Final = 11
 """With the title, the consequences and the question, a table of this length fits a terminal of 24 lines."""
+_ALTERED_SHOWN: Final = 5
 _TITLE_CELLS: Final = 100
 _TABLED_NOUNS: Final = {"config.change": "settings", "group.set_offsets": "offsets"}
 INDENT: Final = "  "
@@ -215,10 +216,10 @@ def _has_visible_states(change: Change) -> bool:
     return is_changed and resource_kind(change.resource.kind).previews_states
 
 
-def _cut(lines: list[PreviewLine], noun: str, more: str | None) -> list[PreviewLine]:
-    if more is None or len(lines) <= _SHOWN + 1:
+def _cut(lines: list[PreviewLine], noun: str, more: str | None, shown: int = _SHOWN) -> list[PreviewLine]:
+    if more is None or len(lines) <= shown + 1:
         return lines
-    return [*lines[:_SHOWN], *_rest(len(lines) - _SHOWN, noun, more, " " * len(lines[0].lead))]
+    return [*lines[:shown], *_rest(len(lines) - shown, noun, more, " " * len(lines[0].lead))]
 
 
 def _rest(count: int, noun: str, more: str | None, lead: str = "") -> list[PreviewLine]:
@@ -232,9 +233,13 @@ def _shown_table(table: PreviewTable, more: str | None) -> tuple[PreviewTable, l
 
 
 def _without_tabled(plan: Plan, tabled: set[Resource]) -> Plan:
-    """Return the plan with shorter sentences for the steps whose offsets or settings a table shows."""
+    """Return the plan with shorter sentences for the steps whose offsets or settings a table shows, and for
+    the creation of a topic that a consequence describes."""
+    is_described = any(entry.kind == "topic-created" for entry in plan.consequences or ())
 
     def shortened(step: Step) -> Step:
+        if is_described and len(plan.steps) == 1 and not step.arguments.get("assignment"):
+            return step._replace(sentence=f"create {listed(step.about)}") if step.action == "topic.create" else step
         noun = _TABLED_NOUNS.get(step.action)
         if noun is None or not step.about or not tabled.issuperset(step.about):
             return step
@@ -262,7 +267,8 @@ def _step_lines(
         unnamed = [change for change in changes if len(changes) > 1 and change.resource.name not in step.sentence]
         line = _step_line(step, is_marked=len(plan.steps) > 1)
         lines += [] if shows_title and len(plan.steps) == 1 and line.text == plan.title else [line]
-        lines += [*_cut([_resource_line(change) for change in unnamed], "change", more), *_texts(step)]
+        shown = _SHOWN if any(None in (change.before, change.after) for change in unnamed) else _ALTERED_SHOWN
+        lines += [*_cut([_resource_line(change) for change in unnamed], "change", more, shown), *_texts(step)]
     return [*lines, *_rest(len(plan.steps) - len(steps), "step", more)]
 
 

@@ -52,6 +52,7 @@ def _positions(changes: Sequence[Change]) -> PreviewTable:
         for resource, before, after in moved
         for place, new in (after or {})["offsets"].items()
     ]
+    rows.sort(key=lambda row: (row["group"], row["topic"], len(row["partition"]), row["partition"]))
     numbers = ("partition", "current", "new", "delta")
     return PreviewTable(_columns(("group", "topic", *numbers), numbers), rows, moved)
 

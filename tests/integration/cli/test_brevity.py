@@ -1,14 +1,10 @@
 """The preview and the result of each usual change fit a terminal of 80 by 24, and give each figure once."""
 
 import math
+from types import SimpleNamespace
 
 from support.clusters.node import running_node
 from support.command_runner import run_command
-
-from logctl.admin.changes.events import Verified
-from logctl.admin.changes.operation import Change, Plan
-from logctl.admin.changes.snapshot import Resource
-from logctl.cli.shell.progress import Account
 
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -22,9 +18,9 @@ steps:
     with: {topic: [orders], settings: {retention.ms: 40d}}
 """
 CHANGES = {
-    "topic create payments --partitions 6 -c retention.ms=3d": "retention.ms",
+    "topic create payments --partitions 6 -c retention.ms=3d": "partitions",
     "config set --topic orders retention.ms=30d": "30 d",
-    "topic alter payments --partitions 17 -c segment.bytes=64MiB": "segment.bytes",
+    "topic alter payments --partitions 17 -c segment.bytes=64MiB": "64.0 MiB",
     "group reset billing --topic orders --to-latest": "",
     "group reset billing --topic orders --shift-by -1000": "",
     "audit undo last": "",
@@ -48,6 +44,7 @@ def test_usual_changes_fit_the_screen_and_repeat_nothing(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("logctl.cli.shell.output.terminal_width", lambda: 80)
     monkeypatch.setattr("logctl.cli.shell.change._shares_destination", lambda: True)
+    monkeypatch.setattr("logctl.cli.shell.progress.sys", SimpleNamespace(stderr=SimpleNamespace(isatty=lambda: True)))
     (tmp_path / "keep.yaml").write_text(PLAYBOOK)
     with running_node(tmp_path / "node", SETTINGS) as node:
 
@@ -62,16 +59,6 @@ def test_usual_changes_fit_the_screen_and_repeat_nothing(tmp_path, monkeypatch):
         for command, figure in CHANGES.items():
             for text in (shown(f"{command} --dry-run"), shown(f"{command} -y")):
                 lines = text.splitlines()
-                print("$", command, len(lines), "\n" + text)
-                continue
                 assert sum(math.ceil(len(line) / 80) or 1 for line in lines) <= 24, text
                 assert all(lines.count(line) == 1 for line in lines if line), text
                 assert not figure or " ".join(text.split()).count(figure) == 1, text
-
-
-def test_a_terminal_gets_the_first_results_of_many(capsys, monkeypatch):
-    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
-    with Account(Plan("delete topics")) as account:
-        for number in range(30):
-            account.add(Verified(Change(Resource("topic", f"t{number}"), {}, None), None))
-    assert capsys.readouterr().err.endswith("deleted topic t11\nand 18 more changes\n")

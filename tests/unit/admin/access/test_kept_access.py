@@ -87,6 +87,6 @@ def test_a_subject_as_tools_print_it_gets_the_spelling_of_brokers(printed):
     assert of_quota.hint == r"write 'CN=app,OU=eng,O=Shop\, Inc'"
 
 
-@pytest.mark.parametrize("name", ["alice", "", "a=b, c=d", "O=Shop,CN=my app", r"CN=a\, b,O=c", "cn=app,o=shop"])
+@pytest.mark.parametrize("name", ["alice", "", "a=b, x=y", "O=Shop,CN=my app", r"CN=a\, b,O=c", "cn=app,o=shop"])
 def test_other_names_keep_their_spelling(name):
     assert brokers_spelling(name) == name
