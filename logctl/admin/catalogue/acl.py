@@ -291,7 +291,9 @@ def preset_consumer(
     restricted_by=("host",),
 )
 def preset_streams(
-    application: Annotated[str, Argument("The application.id of the Kafka Streams application.", "APPLICATION")],
+    application: Annotated[
+        str, Argument("The application.id of the Kafka Streams application.", "APPLICATION", also=("--application-id",))
+    ],
     *,
     principal: Allowed = (),
     host: AllowedHosts = (),

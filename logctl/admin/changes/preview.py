@@ -239,7 +239,7 @@ def _without_tabled(plan: Plan, tabled: set[Resource]) -> Plan:
 
     def shortened(step: Step) -> Step:
         if is_described and len(plan.steps) == 1 and not step.arguments.get("assignment"):
-            return step._replace(sentence=f"create {listed(step.about)}") if step.action == "topic.create" else step
+            return step._replace(sentence=plan.title) if plan.title == f"create {listed(step.about)}" else step
         noun = _TABLED_NOUNS.get(step.action)
         if noun is None or not step.about or not tabled.issuperset(step.about):
             return step

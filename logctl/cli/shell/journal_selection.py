@@ -14,7 +14,7 @@ from logctl.admin.contexts.contexts import load
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.cli.shell import output
 from logctl.cli.shell.session import connected
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 _LOOKUP_TIMEOUT = "5s"
 
@@ -45,7 +45,11 @@ def records_to_search(
             return selected
         raise UsageError(f"the audit journal has no such entry for {name}", "see `logctl audit list --all-clusters`")
     newest, current = records[-1], load().current
-    if current and newest.context != current and newest not in _selected(records, target._replace(context=current)):
+    if (
+        current
+        and newest.context != current
+        and newest not in records_of(records, ClusterTarget(context=current), lambda: None)
+    ):
         other = newest.context or context_names(records).get(newest.cluster_id or "")
         message = f"the newest entry is for {other or newest.bootstrap}, but the current context is {current}"
         if sys.stdin.isatty() and not is_confirmed:
@@ -56,12 +60,15 @@ def records_to_search(
 
 
 def _selected(records: Sequence[Record], target: ClusterTarget) -> tuple[Record, ...]:
-    def read_id() -> str | None:
-        try:
-            with connected(target, _LOOKUP_TIMEOUT) as session:
-                return session.cluster.refresh(session.deadline).cluster_id
-        except LogctlError as error:
-            output.warn(f"changes through other addresses of the cluster cannot be found: {error.message}")
-            return None
+    """Return the records of the target's cluster, or with a warning all records if that cluster is unknown and does not
+    answer. An undo or a resume checks the cluster's id in any case."""
 
-    return tuple(records_of(records, target, read_id))
+    def read_id() -> str | None:
+        with connected(target, _LOOKUP_TIMEOUT) as session:
+            return session.cluster.refresh(session.deadline).cluster_id
+
+    try:
+        return tuple(records_of(records, target, read_id))
+    except (AccessDenied, DeadlineExceeded, OperationFailed, Unreachable) as error:
+        output.warn(f"the selected cluster is unknown, so the entries of all clusters count: {error.message}")
+        return tuple(records)

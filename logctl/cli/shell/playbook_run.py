@@ -14,7 +14,7 @@ from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
 from logctl.admin.playbooks.model import SECRET, PlaybookParameter
-from logctl.admin.playbooks.planning import CHANGES, TOLD, PlaybookPlan
+from logctl.admin.playbooks.planning import CHANGES, REMOTE, TOLD, PlaybookPlan
 from logctl.admin.playbooks.run import (
     Events,
     PlaybookBegun,
@@ -50,16 +50,16 @@ def show_consequences(plan: PlaybookPlan, *, verbose: bool = True) -> None:
 
 
 def show_plan(plan: PlaybookPlan, verb: str = "run", *, verbose: bool = False, is_confirmed: bool = False) -> None:
-    """Print what is about to happen to stderr: title and risk, the consequences, and the steps. The steps of a
-    confirmed plan are left out, because each is reported when it runs."""
+    """Print what is about to happen to stderr: title and risk, the consequences, and the steps. Of a confirmed
+    plan only the commands on other machines are printed, because the results repeat the other steps."""
     whole = plan.whole(verb)
     if whole.steps:
         output.note(f"{whole.title}    {whole.risk.name.lower()}")
         output.note("")
     show_consequences(plan, verbose=verbose)
-    if is_confirmed and not (verbose or plan.refusals):
-        return
     steps = [step for step in plan.steps if step.state != TOLD] if whole.steps or plan.refusals else []
+    if is_confirmed and not (verbose or plan.refusals):
+        steps = [step for step in steps if step.state == REMOTE]
     for step in steps if verbose else steps[:_SHOWN]:
         what = with_units("; ".join(step.sentences))
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"

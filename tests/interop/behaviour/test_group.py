@@ -511,6 +511,7 @@ def test_a_reset_that_a_running_job_overwrites_is_incomplete(logctl: Logctl, gro
     assert reset.err.count(f"{group.topic}:0 is at 7") == 1
     [plan] = logctl("audit", "show", "last", "-o", "json").json["plans"]
     assert (plan["state"], plan["remaining"]) == ("partly done", [remaining])
+    group.committed.put(group.topic, {1: 2})
     hint = f"{group.name},{group.topic},1,5 | logctl group reset {group.name} --from-file"
     assert hint in logctl("audit", "undo", "last", "-y", code=9).err
 

@@ -32,6 +32,7 @@ _OF_ARGUMENT: Final[dict[str, str | list[str]]] = {
     "topic clone SOURCE": "TOPIC",
     "group clone-offsets FROM": "GROUP", "group clone-offsets TO": "GROUP",
     "stream list APPLICATION": "GROUP", "stream describe APPLICATION": "GROUP", "stream reset APPLICATION": "GROUP",
+    "acl preset streams APPLICATION": "GROUP",
     "audit show ID": "PLAN", "audit resume ID": "PLAN", "audit undo ID": "PLAN",
     "playbook resume ID": "RUN", "playbook rollback ID": "RUN",
     "connector settings PLUGIN": "CONNECTOR-PLUGIN",

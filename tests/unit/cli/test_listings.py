@@ -49,6 +49,7 @@ DERIVED = {
     ".instances": "of stream describe, whose rows are the topics",
     ".first_difference": "of mirror verify, whose PROBLEM describes it",
     ".changes": "before and after are documents of their own",
+    ".remaining.fields": "the message says the same",
     ".consequences.fields": "the message says the same",
 }
 """Fields that CSV does not repeat, and why."""
