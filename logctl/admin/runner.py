@@ -22,9 +22,10 @@ from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progresse
 from logctl.admin.changes.executor import Recorder, execute, raise_refusal
 from logctl.admin.changes.guard import Facts, GuardDecision, GuardVerdict, rule
 from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
+from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, observe
-from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining, vanished_warnings
+from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import ResourceKind, load, service_commands

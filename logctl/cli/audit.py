@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -109,10 +110,10 @@ def list_command(
     selected = records_to_list(history.records, bootstrap, context, all_clusters=all_clusters)
     records = [record for record in selected if not wanted or record.state in wanted]
     items = [listed(one) for one in records[-limit if limit else 0 :]]
-    names = context_names(history.records)
+    names = cache(lambda: context_names(history.records))  # only a table reads the contexts
 
     def where(plan: Any) -> object:
-        return plan["context"] or names.get(plan["cluster_id"]) or plan["bootstrap"]
+        return plan["context"] or names().get(plan["cluster_id"]) or plan["bootstrap"]
 
     columns = [
         column._replace(cell=where, value=column.cell) if column.title == "WHERE" else column

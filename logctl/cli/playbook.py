@@ -400,7 +400,7 @@ def _carry_out(
     approve: bool,
     record: PlaybookRecord | None = None,
 ) -> int:
-    from logctl.admin.changes.state_check import refuse_other_cluster
+    from logctl.admin.changes.recorded_clusters import refuse_other_cluster
     from logctl.admin.playbooks.run import PlaybookRun
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan

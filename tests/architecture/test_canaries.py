@@ -121,7 +121,8 @@ def _word(argument: Any) -> str:
 
 
 COMMANDS = commands()
-TALKING = [one for one in COMMANDS if "--context" in one.options]
+TALKING = [one for one in COMMANDS if "--context" in one.options and "--all-clusters" not in one.options]
+"""The commands that connect. Listings of the journal take a context only to select their entries."""
 
 
 # -- the surroundings --------------------------------------------------------------------------------------------------

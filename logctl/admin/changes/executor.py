@@ -420,6 +420,8 @@ class _Run:
             return Verified(change, seen, self._sentences.get(resource, ""))
         if resource.name not in now.failures and has_vanished(change, seen):
             return Verified(change, None, f"skipped partition {resource.name.partition('@')[0]}: its topic was deleted")
+        if resource in self._contested and resource in self._accepted and resource.name not in now.failures:
+            return Verified(change, seen)
         if is_replaced(change, seen):
             return Verified(change, None, f"deleted {resource}; another client has since created a topic of this name")
         return None

@@ -140,12 +140,8 @@ def _setting(name: str, value: object) -> str:
 def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
     """Format the first few offsets or quota limits of a change: ['orders:0=5', 'no producer_byte_rate']."""
     pairs = {place_cell(name): offset for name, offset in after.get("offsets", {}).items()}
-    if limits := after.get("limits"):
-        from logctl.admin.access.quotas import limit_text
-
-        pairs |= {
-            key: None if value is None else f"{value} ({limit_text(key, value)})" for key, value in limits.items()
-        }
+    for key, value in after.get("limits", {}).items():
+        pairs[key] = f"{value} ({rate_text(value)})" if value and key.endswith("byte_rate") else value
     texts = [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
     return texts[:_FEW] + ([f"and {len(texts) - _FEW} more"] if len(texts) > _FEW else [])
 

@@ -57,3 +57,19 @@ def context_names(records: Iterable[JournalRecord]) -> dict[str, str]:
             if cluster_id := context.cluster_id or last_ids.get(name):
                 names.setdefault(cluster_id, name)
     return names
+
+
+def refuse_other_cluster(planned: str | None, connected: str | None, whose: str) -> None:
+    """Raise UsageError when a plan was made for another cluster than the one that answers."""
+    if planned is None or connected is None or planned == connected:
+        return
+    from logctl.admin.changes.history import read_history
+    from logctl.admin.changes.journal import Journal
+
+    names = context_names(read_history(Journal()).records)
+    option = f"-C {names[planned]}" if planned in names else "-b or -C"
+    raise UsageError(
+        f"{whose} was made for cluster {names.get(planned, planned)}, "
+        f"but the connected cluster is {names.get(connected, connected)}",
+        f"use {option} to connect to the cluster that the plan was made for",
+    )

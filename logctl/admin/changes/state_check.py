@@ -14,7 +14,7 @@ from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.client.admin.configs import HIDDEN, Entity
-from logctl.common.errors import StalePlan, UsageError
+from logctl.common.errors import StalePlan
 from logctl.security.secrets import fits_mask
 
 MISSING: Final = "(not there)"
@@ -224,20 +224,3 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
         resource for resource, standing in states.items() if standing is ChangeState.DONE or resource not in unsettled
     }
     return Remaining(tuple(steps), frozenset(settled), known)
-
-
-def refuse_other_cluster(planned: str | None, connected: str | None, whose: str) -> None:
-    """Raise UsageError when a plan was made for another cluster than the one that answers."""
-    if planned is None or connected is None or planned == connected:
-        return
-    from logctl.admin.changes.history import read_history
-    from logctl.admin.changes.journal import Journal
-    from logctl.admin.changes.recorded_clusters import context_names
-
-    names = context_names(read_history(Journal()).records)
-    option = f"-C {names[planned]}" if planned in names else "-b or -C"
-    raise UsageError(
-        f"{whose} was made for cluster {names.get(planned, planned)}, "
-        f"but the connected cluster is {names.get(connected, connected)}",
-        f"use {option} to connect to the cluster that the plan was made for",
-    )

@@ -13,12 +13,12 @@ from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, refuse_other_services
 from logctl.admin.changes.plan_files import secrets_missing
+from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.changes.state_check import (
     ChangeState,
     about,
-    refuse_other_cluster,
     stale,
     standings,
     state_of,

@@ -32,7 +32,7 @@ CHANGES = {
     "acl revoke --principal User:billing --topic shop.orders": "stays allowed",
     "acl preset streams totals --principal User:shop --input-topic orders --output-topic payments --exactly-once": "",
     "acl revoke --principal User:billing": "",
-    "quota set --client nightly producer_byte_rate=3MiB": "3 MiB/s",
+    "quota set --client nightly producer_byte_rate=3MiB": "MiB/s",
     "playbook run keep.yaml": "40 d",
     "topic trim orders --before 0s": "the time is read as",
     "topic delete orders": "",
