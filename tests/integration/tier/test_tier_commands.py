@@ -86,7 +86,7 @@ def test_other_brokers_give_the_same_offsets_and_no_remote_size(logctl, request)
     unknown += ("local_only_bytes", "local_only_since_ms")
     assert logctl.tier("orders", "--partitions") == exact | dict.fromkeys(unknown) | {"state": "enabled"}
     assert "records (size not reported) only in remote storage" in logctl.text("topic delete orders --dry-run")
-    assert "bytes" not in logctl.text("topic trim orders --before-offset 50 --dry-run")
+    assert ", about " not in logctl.text("topic trim orders --before-offset 50 --dry-run")
     assert "cannot estimate" in logctl.text("config set --topic orders retention.bytes=1000 --dry-run")
     assert "deletes up to 200 records" in logctl.text("config set --topic orders retention.ms=1 --dry-run")
 

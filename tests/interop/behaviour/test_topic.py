@@ -375,7 +375,8 @@ def test_the_preview_of_a_deletion_names_size_and_readers(logctl: Logctl, fresh:
     logctl("topic", "create", name, "--partitions", "1")
     logctl("record", "produce", name, stdin="x" * 2000)
     logctl("group", "reset", group, "--topic", name, "--to-earliest", "-y")
-    [deleted] = logctl("topic", "delete", name, "--dry-run", "-o", "json").json["consequences"]
+    deleted, written = logctl("topic", "delete", name, "--dry-run", "-o", "json").json["consequences"]
     assert (deleted["kind"], deleted["severity"]) == ("topic-deleted", "warning")
     assert (deleted["fields"]["records"], deleted["fields"]["unread"]) == (1, {group: 1})
     assert deleted["fields"]["size_bytes"] > 2000
+    assert written["kind"] == "topic-written"
