@@ -82,7 +82,6 @@ def _copies(
     else:
         takes_ms = round(sum(duration_s(wave, throttle["bytes_per_s"]) for wave in waves) * 1000)
         text = f"copies {size_text(copied_bytes)}{_pace(takes_ms, throttle['bytes_per_s'])}"
-        text += " (the throttle adapts to the load)" * bool(throttle["adapts"] and takes_ms >= 1000)
     message = f"moves {counted(len(moves), 'partition')}, {text}"
     message += f"; {counted(leaders, 'leader change')}" * bool(leaders)
     fields = {
