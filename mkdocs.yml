@@ -30,6 +30,7 @@ nav:
       - getting-started/dashboard.md
   - Guides:
       - guides/existing-cluster.md
+      - guides/tunnels.md
       - The six duties:
           - guides/topics.md
           - guides/moving-data.md

@@ -20,3 +20,9 @@ def listed(names: Iterable[object], shown: int = 3) -> str:
 def first_paragraph(text: str) -> str:
     """On one line."""
     return text.strip().split("\n\n")[0].replace("\n", " ")
+
+
+def last_lines(text: str, count: int = 3, width: int = 500) -> str:
+    """The end of a command's output as one line. The last line alone is often advice, as that of systemctl."""
+    lines = [line.strip() for line in text.split("\n") if line.strip() and not line.startswith("hint: ")]
+    return "; ".join(line if len(line) <= width else f"{line[:width]}..." for line in lines[-count:])

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import time
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 import typer
 
-from logctl.admin.contexts.context_listing import LISTED, ListedContext, context_item
+from logctl.admin.contexts.context_listing import LISTED, ListedContext, TestedBroker, TestedDuty, context_item
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
@@ -17,7 +18,7 @@ from logctl.cli.shell.options import DEFAULT_TIMEOUT, Timeout
 from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.contexts import Contexts
+    from logctl.admin.contexts.contexts import Context, Contexts
     from logctl.admin.contexts.session import Session
     from logctl.admin.contexts.target import ConnectionSettings
 
@@ -34,6 +35,47 @@ _Guard = Annotated[
         metavar="none|confirm|type-name|read-only",
         help="Protect the context's cluster: 'confirm' asks before a change, 'type-name' asks for the resource's "
         "name before a risky change, and 'read-only' refuses all changes.",
+    ),
+]
+_ClusterId = Annotated[
+    str | None,
+    typer.Option(
+        "--cluster-id",
+        metavar="ID",
+        help="Expected cluster id; logctl makes no changes if the brokers report another id.",
+    ),
+]
+_Ssh = Annotated[
+    str | None,
+    typer.Option(
+        "--ssh",
+        metavar="[USER@]HOST[:PORT]",
+        help="Reach the cluster through this SSH host, with your SSH configuration, agent and known hosts.",
+    ),
+]
+_Proxy = Annotated[
+    str | None,
+    typer.Option(
+        "--proxy",
+        metavar="URL",
+        help="Reach the cluster through socks5://[USER@]HOST:PORT or http://[USER@]HOST:PORT, which resolves names.",
+    ),
+]
+_ProxyPassword = Annotated[
+    str | None,
+    typer.Option(
+        "--proxy-password",
+        metavar="SOURCE",
+        help="Password of the proxy's user: env:VAR, file:PATH or keyring:SERVICE/USER. Default: ask for it.",
+    ),
+]
+_Mappings = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--map-address",
+        metavar="ADVERTISED=REACHABLE",
+        help="Connect to REACHABLE where the cluster advertises ADVERTISED, as for Docker or `kubectl port-forward`. "
+        "Both are HOST:PORT, or both HOST. Repeatable.",
     ),
 ]
 
@@ -77,17 +119,20 @@ class TestedContext(TypedDict):
     login: Annotated[str | None, "SASL mechanism and user name of the login; null without a login"]
     tls_version: str | None
     certificate_until_ms: Annotated[int | None, "expiry of the broker's certificate, ms since 1970; null without TLS"]
+    broker_tests: Annotated[list[TestedBroker], "the connection to each broker at its advertised address"]
+    duties: Annotated[list[TestedDuty], "which of the six duties this user can do on this cluster"]
 
 
 SHOWN: Final = Listing(
     "contexts",
     ShownContext,
     (
-        *LISTED.columns,
+        *LISTED.columns[:-1],
         plain("COMMAND-CONFIG", "command_config", spare=USEFUL),
         Column("PROPERTIES", lambda one: " ".join(f"{name}={value}" for name, value in one["properties"].items())),
         plain("NODES", "nodes", wide=True),
         Column("NODE-FIELDS", lambda item: json.dumps(item["node_fields"], ensure_ascii=False), wide=True),
+        LISTED.columns[-1],  # the columns of CSV keep their places
     ),
 )
 TESTED: Final = Listing(
@@ -103,6 +148,8 @@ TESTED: Final = Listing(
         plain("TLS", "tls_version"),
         moment("CERTIFICATE-UNTIL", "certificate_until_ms", wide=True),
         plain("EXPECTED-CLUSTER", "expected_cluster_id", wide=True),
+        Column("BROKER-TESTS", lambda item: json.dumps(item["broker_tests"]), wide=True),
+        Column("DUTIES", lambda item: json.dumps(item["duties"]), wide=True),
     ),
 )
 
@@ -139,7 +186,8 @@ def show_command(_: None, name: MaybeName = None) -> View:
     more = {"command_config": command_config_of(context), "properties": properties, "nodes": list(context.nodes)}
     nodes = merged_fields(context)
     view = SHOWN.view([{**context_item(context, contexts), **more, "node_fields": nodes}])
-    return view._replace(footnotes=[line for node, fields in nodes.items() for line in _node_lines(node, fields)])
+    lines = [line for node, fields in nodes.items() for line in _node_lines(node, fields)]
+    return view._replace(footnotes=[f"route: {context.route_options}", *lines] if context.route_options else lines)
 
 
 def _node_lines(node: str, fields: dict[str, Any]) -> list[str]:
@@ -193,19 +241,16 @@ def add_command(
             "--command-config", metavar="FILE", help="File of client properties, read whenever the context is used."
         ),
     ] = None,
-    cluster_id: Annotated[
-        str | None,
-        typer.Option(
-            "--cluster-id",
-            metavar="ID",
-            help="Expected cluster id; logctl makes no changes if the brokers report another id.",
-        ),
-    ] = None,
+    cluster_id: _ClusterId = None,
     colour: Annotated[
         str | None,
         typer.Option("--colour", "--color", metavar="COLOUR", help="Colour in which the context's name is shown."),
     ] = None,
     guard: _Guard = "none",
+    ssh: _Ssh = None,
+    proxy: _Proxy = None,
+    proxy_password: _ProxyPassword = None,
+    mappings: _Mappings = None,
     use: Annotated[bool, typer.Option("--use", help="Make the new context the current context.")] = False,
     replace: Annotated[bool, typer.Option("--replace", help="Overwrite an existing context of the same name.")] = False,
 ) -> None:
@@ -214,29 +259,50 @@ def add_command(
     \b
     Example:
       logctl context add local -b localhost:9092 --use
+      logctl context add prod -b kafka-1.internal:9092 --ssh ops@bastion.example.com
+      logctl context add compose -b localhost:19092 --map-address kafka:9092=localhost:19092
     """
     from logctl.admin.contexts.contexts import changing, made
-    from logctl.admin.contexts.properties import from_file, relative_paths
+    from logctl.admin.contexts.routes import with_route
 
     context = made(name, bootstrap, properties or (), command_config, cluster_id, colour, guard)
+    context = with_route(context, ssh, proxy, proxy_password, mappings or ())
     with changing() as held:
         if name in held[0].contexts and not replace:
             raise UsageError(f"context {name} already exists", "add --replace to overwrite the existing context")
         before = held[0].contexts.get(name)
         if before is not None:  # the inventory is kept: no flag here describes it
             context = context._replace(node_defaults=before.node_defaults, nodes=before.nodes)
+        warnings = list(_warnings(context, before))
         after = held[0].with_context(context)
         held.append(after._replace(current=name) if use else after)
-    for sentence in relative_paths(from_file(context.command_config)[0] if context.command_config else ()):
+    for sentence in warnings:
         output.warn(sentence)
-    if before is not None and before.cluster_id and not context.cluster_id:
-        output.warn(
+    output.note(f"added context {name}" + (", which is now the current context" if use else ""))
+
+
+def _warnings(context: Context, before: Context | None) -> Iterator[str]:
+    """Yield the warnings about a new context, and about what it drops of the context that it replaces."""
+    from logctl.admin.contexts.inventory import tunnel_hosts
+    from logctl.admin.contexts.properties import from_file, relative_paths
+
+    name = context.name
+    yield from relative_paths(from_file(context.command_config)[0] if context.command_config else ())
+    for host in tunnel_hosts(context):
+        if host.ssh.ignored:
+            yield f"logctl ignores these options of ~/.ssh/config for {host.name}: {', '.join(host.ssh.ignored)}"
+    if before is None:
+        return
+    if before.cluster_id and not context.cluster_id:
+        yield (
             f"context {name} no longer expects cluster id {before.cluster_id}, and accepts any cluster; "
             f"`logctl context test {name} --remember` stores the id again"
         )
-    if before is not None and before.guard != "none" and guard == "none":
-        output.warn(f"context {name} no longer has the guard {before.guard}; to keep it, add --guard {before.guard}")
-    output.note(f"added context {name}" + (", which is now the current context" if use else ""))
+    if before.guard != "none" and context.guard == "none":
+        yield f"context {name} no longer has the guard {before.guard}; to keep it, add --guard {before.guard}"
+    has_lost_tunnel = (before.ssh or before.proxy) and not (context.ssh or context.proxy)
+    if has_lost_tunnel or (before.address_map and not context.route_options):
+        yield f"context {name} now connects directly; to keep its route, add {before.route_options}"
 
 
 def remove_command(name: Name) -> None:
@@ -270,12 +336,17 @@ def try_command(
     ] = False,
     timeout: Timeout = DEFAULT_TIMEOUT,
 ) -> View:
-    """Connect to a context's cluster, and show the cluster id, the round-trip time and the login.
+    """Test the connection to each broker of a context's cluster, and show which duties this user can do there.
+
+    A broker passes if its advertised address, TLS, the login and the cluster id are right; otherwise the exit code
+    is 4. The duties are topics, reassignment, quotas, ACLs, compaction and lag. Nothing is changed in the cluster.
 
     \b
     Example:
       logctl context test local --remember
     """
+    from logctl.admin.access.duties import tested_duties
+    from logctl.admin.contexts.broker_tests import broker_failures, tested_brokers
     from logctl.admin.contexts.contexts import load
     from logctl.admin.contexts.target import ClusterTarget
     from logctl.cli.shell.session import connected
@@ -289,9 +360,25 @@ def try_command(
                 f"but cluster {item['cluster_id']} answered",
                 "check the context's bootstrap address, or redefine the context with `logctl context add --replace`",
             )
+        failures = broker_failures(session.cluster, session.deadline)
+        item["broker_tests"] = tested_brokers(session.cluster, failures)
+        item["duties"] = tested_duties(session.cluster, set(failures), session.deadline)
     if remember:
         _remember(found, item["cluster_id"])
-    return TESTED.view([item])
+    view = TESTED.view([item], {f"broker {broker}": error for broker, error in failures.items()})
+    return view._replace(footnotes=list(_test_lines(item["broker_tests"], item["duties"], bool(item["login"]))))
+
+
+def _test_lines(brokers: list[TestedBroker], duties: list[TestedDuty], has_login: bool) -> Iterator[str]:
+    """Yield a line for each broker, and a line for each duty."""
+    yield ""
+    for broker in brokers:
+        checks = ", ".join(filter(None, ("address", broker["tls_version"], "login" if has_login else None)))
+        result = "failed" if broker["error"] else f"{checks} and cluster id ok"
+        yield f"broker {broker['id']:<6} {broker['address']}: {result}"
+    yield ""
+    for duty in duties:
+        yield f"{duty['name']:<13} {duty['possible']}" + (f": {duty['reason']}" if duty["reason"] else "")
 
 
 def _tested(session: Session) -> dict[str, Any]:

@@ -43,8 +43,8 @@ class ExpectedCluster:
             served = "no broker with a cluster id" if cluster_id is None else f"cluster {cluster_id}"
             raise OtherCluster(
                 f"{address} serves {served}, not {self._name} {self.cluster_id}",
-                f"make cluster {self.cluster_id} reachable at {address}, or correct its advertised.listeners; if the "
-                "cluster was replaced on purpose, start this command again",
+                f"make cluster {self.cluster_id} reachable at {address}, give a context --map-address, or correct its "
+                "advertised.listeners; if the cluster was replaced on purpose, start this command again",
             )
 
 

@@ -19,6 +19,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Link, State
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
+from logctl.security.route import Route, TunnelDown
 from logctl.wire.schema import Message, RequestMessage, ResponseT, Versions
 
 _NEXT_ADDRESS_AFTER_S: Final = 1.0
@@ -87,6 +88,10 @@ class Client:
         for link in self._links.values():
             link.close()
         self._links.clear()
+
+    @property
+    def route(self) -> Route:
+        return self._access.route
 
     @property
     def principal(self) -> str | None:
@@ -270,6 +275,7 @@ class Client:
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
                 link.inherit(before)
+            link.is_advertised = address not in self.bootstrap
             self._links[address] = link
             link.open()
         return link
@@ -377,6 +383,8 @@ def _no_answer(tried: list[Link], unnamed: Container[Address], deadline: Deadlin
     if (no := _turned_away(tried)) is not None:
         return no
     failures = [link.failure for link in tried]
+    if all(isinstance(failure, TunnelDown) for failure in failures) and failures[0] is not None:
+        return failures[0]
     is_single = all(link.address in unnamed for link in tried[1:])
     if is_single and failures[0] is not None and not isinstance(failures[0], Unreachable):
         return failures[0]

@@ -106,7 +106,7 @@ class Coordinators:
             limit = failover if any(isinstance(error, Unreachable) for error in again.values()) else patience
             if again:
                 backoff.pause(limit)
-            if not again or limit.expired:
+            if not again or limit.expired or self.cluster.is_cut_off(next(iter(again.values()))):
                 answers.failures.update(again)
                 break
             pending = list(again)

@@ -191,6 +191,8 @@ class PartitionFetcher(ABC, Generic[CursorT]):
         if self._timeout_s is None or not counts:
             return
         if self._trouble is None:
+            if self._cluster.is_cut_off(error):
+                raise error
             self._trouble = Deadline(self._timeout_s), error
         elif self._trouble[0].expired:
             raise self._trouble[1]

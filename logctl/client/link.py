@@ -21,14 +21,12 @@ Under a quota a broker answers at once, names a time to wait (`throttle_time_ms`
 connection until it has passed (KIP-219). Calls submitted meanwhile are kept back, so none of them counts as sent, and
 `Client` does not count that time against their deadline.
 
-A name may resolve to several addresses; each is tried in turn until one answers. Whatever ends the link is one
-sentence in `failure`, and every call that waited on it gets that as its error.
+CONNECTING follows the route of the context (dial.py). Whatever ends the link is one sentence in `failure`, and
+every call that waited on it gets that as its error.
 """
 
 from __future__ import annotations
 
-import os
-import socket
 import time
 from collections import deque
 from collections.abc import Sequence
@@ -38,9 +36,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl import __version__
 from logctl.client.call import Call, Traffic
 from logctl.client.cluster_identity import ExpectedCluster, OtherCluster, is_safe_on_any_cluster, needs_check
+from logctl.client.dial import AdvertisedUnreachable, DialFailed, DirectDial, TunnelDial, dial, reason_of, route_hint
 from logctl.client.metadata_request import metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
+from logctl.security.route import address_text
 from logctl.wire.api import API_VERSIONS
 from logctl.wire.connection import METADATA, ClientConversation, CorrelatedResponse, expects_response
 from logctl.wire.connection import NotOffered as NotOffered
@@ -51,6 +51,7 @@ if TYPE_CHECKING:
 
 _FIRST_THAT_LEAVES_THE_WAIT_TO_CLIENTS: Final = 2
 """Version of ApiVersions, raised with all others by KIP-219."""
+_NO_ANSWER: Final = "no answer to the connection attempt"
 _RENEW_AFTER: Final = 0.85
 """The share of a login's lifetime after which it is renewed."""
 
@@ -62,7 +63,7 @@ class Address(NamedTuple):
     port: int
 
     def __str__(self) -> str:
-        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+        return address_text(*self)
 
 
 class State(Enum):
@@ -91,6 +92,8 @@ class Link:
         self, address: Address, client_id: str, access: Access, traffic: Traffic, expected: Sequence[ExpectedCluster]
     ) -> None:
         self.address = address
+        self.is_advertised = False
+        """The address comes from the cluster, and not from the operator."""
         self.state = State.RESTING
         self.failure: LogctlError | None = None
         self.secured: Secured | None = None
@@ -109,10 +112,8 @@ class Link:
         self._given_up = False
         self._answered = 0
         self._refused_keys = 0
-        self._socket: socket.socket | None = None
+        self._dial: DirectDial | TunnelDial | None = None
         self._channel: Channel | None = None
-        self._candidates: list[Any] = []
-        self._refusals: list[str] = []
         self._queue: deque[Call[Message]] = deque()
         self._conversation = ClientConversation(client_id, software=("logctl", __version__), peer=str(address))
         self._outgoing: deque[memoryview] = deque()
@@ -188,16 +189,12 @@ class Link:
 
     def open(self) -> None:
         """Begin to connect. Name resolution is the one step that blocks."""
-        try:
-            found = socket.getaddrinfo(self.address.host, self.address.port, type=socket.SOCK_STREAM)
-        except (socket.gaierror, UnicodeError) as error:
-            self._close(Unreachable(f"{self.address}: the host name does not resolve ({_reason(error)})"))
-            return
-        self._candidates = [(family, where) for family, _, _, _, where in found]
-        self._connect_next()
+        self.state = State.CONNECTING
+        self._dial = dial(self._access.route, *self.address)
+        self._finish_connecting()
 
     def fileno(self) -> int:
-        end = self._channel or self._socket
+        end = self._channel or self._dial
         return end.fileno() if end is not None else -1
 
     @property
@@ -207,7 +204,9 @@ class Link:
             return self._channel.handshake_wants_write
         if self._channel is not None and self._channel.write_waits_for_read:
             return False
-        return self.state is State.CONNECTING or bool(self._outgoing)
+        if self.state is State.CONNECTING:
+            return self._dial is not None and self._dial.wants_write
+        return bool(self._outgoing)
 
     @property
     def busy(self) -> bool:
@@ -249,6 +248,8 @@ class Link:
         for call in self._waiting():
             if call.sent:
                 call.error = DeadlineExceeded(f"{silence}: the {call.name} request was sent and not answered {limit}")
+            elif self.state is State.CONNECTING:
+                call.error = self._not_connected(f"{_NO_ANSWER} {limit}")
             else:
                 call.error = Unreachable(self.explain_silence(limit))
         self.close()
@@ -257,7 +258,7 @@ class Link:
         """What the broker did not do before the deadline, from the state of the connection. `limit`: 'within 10 s'."""
         when = f" {limit}" if limit else ""
         if self.state is State.CONNECTING:
-            return f"{self.address}: no answer to the connection attempt{when}"
+            return self._not_connected(f"{_NO_ANSWER}{when}").message
         if self.state is State.SECURING:
             return f"{self.address}: the server accepted the connection but did not answer the TLS handshake{when}"
         if self.state is State.NEGOTIATING:
@@ -270,40 +271,23 @@ class Link:
 
     # -- connecting --------------------------------------------------------------------------------------------------
 
-    def _connect_next(self) -> None:
-        while self._candidates:
-            family, where = self._candidates.pop(0)
-            self._socket = socket.socket(family, socket.SOCK_STREAM)
-            self._socket.setblocking(False)
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self.state = State.CONNECTING
-            try:
-                self._socket.connect(where)
-            except BlockingIOError:
-                return
-            except OSError as error:
-                self._refuse(_reason(error))
-                continue
-            self._finish_connecting()
-            return
-        reasons = "; ".join(dict.fromkeys(self._refusals)) or "no address"
-        self._close(Unreachable(f"{self.address}: {reasons}"))
-
-    def _refuse(self, why: str) -> None:
-        self._refusals.append(why)
-        if self._socket is not None:
-            self._socket.close()
-            self._socket = None
+    def _not_connected(self, reason: str) -> Unreachable:
+        """Return the error of a connection attempt, which names the route and an advertised address as such."""
+        route = self._access.route
+        message = f"{self.address} {route.detour(*self.address)}".rstrip() + f": {reason}"
+        if self.is_advertised and not self.versions:
+            return AdvertisedUnreachable(f"advertised address {message}", route_hint(route, *self.address))
+        return Unreachable(message)
 
     def _finish_connecting(self) -> None:
-        assert self._socket is not None
-        code = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-        if code:
-            self._refuse(_reason(OSError(code, "")))
-            self._connect_next()
-            return
+        assert self._dial is not None
         try:
-            self._channel = self._access.channel(self._socket, self.address.host, self._refused_keys)
+            if (connection := self._dial.advance()) is None:
+                return
+            self._channel = self._access.channel(connection, self.address.host, self._refused_keys)
+        except DialFailed as error:
+            self._close(self._not_connected(str(error)))
+            return
         except ValueError as error:
             self._close(Unreachable(f"{self.address}: the host name is not valid for TLS ({error})"))
             return
@@ -512,10 +496,10 @@ class Link:
             return
         self.state = State.CLOSED
         self.failure = failure
-        for open_end in (self._channel, self._socket):
+        for open_end in (self._channel, self._dial):
             if open_end is not None:
                 open_end.close()
-        self._channel = self._socket = None
+        self._channel = self._dial = None
         for call in self._waiting():
             call.error = failure
         self._conversation.pending.clear()
@@ -533,7 +517,7 @@ class Link:
         ended = isinstance(error, ConnectionError) or type(error).__name__ in ("SSLEOFError", "SSLZeroReturnError")
         if known is None and ended and self.state is not State.CONNECTING:
             return self._explain_end()
-        return known or Unreachable(f"{self.address}: {_reason(error)}")
+        return known or Unreachable(f"{self.address}: {reason_of(error)}")
 
     def _explain_end(self) -> LogctlError:
         if self.state is State.NEGOTIATING:
@@ -560,9 +544,3 @@ def _hint_for_early_end(access: Access) -> str:
         "check the broker's log: the broker may distrust the client certificate, or the certificate's subject may "
         "match no rule of ssl.principal.mapping.rules"
     )
-
-
-def _reason(error: Exception) -> str:
-    if isinstance(error, OSError) and error.errno is not None and not isinstance(error, socket.gaierror):
-        return os.strerror(error.errno).lower()
-    return str(error.args[-1]).lower() if error.args else type(error).__name__

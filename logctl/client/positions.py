@@ -178,6 +178,8 @@ def list_offsets(
         missing = [partition for partition in timestamps if partition not in found]
         if not missing:
             return found
+        if (error := next(iter(gathered.missing.values()), None)) and cluster.is_cut_off(error):
+            raise error
         backoff.pause(patience if without else deadline)
         if without and patience.expired:
             raise leaderless(without)

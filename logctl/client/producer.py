@@ -51,6 +51,7 @@ from logctl.client.batch_sender import (
     SendingTransaction,
 )
 from logctl.client.deadline import Deadline
+from logctl.client.dial import AdvertisedUnreachable
 from logctl.client.lanes import Batch, OpenLane, fill_open_batches, position_text, record_bytes
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.partitioner import DEFAULT_PARTITIONER, Sticky, key_hashes, partition_for
@@ -388,7 +389,7 @@ class Producer(BatchSender[Batch]):
     # -- settling ----------------------------------------------------------------------------------------------------
 
     def _lost(self, flight: ProduceFlight[Batch], error: LogctlError) -> None:
-        if isinstance(error, Unreachable):
+        if isinstance(error, Unreachable) and not self._cluster.is_cut_off(error):
             super()._lost(flight, error)
             return
         self._halt(error)
@@ -494,7 +495,9 @@ class Producer(BatchSender[Batch]):
         kind = Unreachable if isinstance(self._trouble, Unreachable) else OperationFailed
         return kind(
             f"{where}: records could not be written within {self._options.timeout_s:g} s; {why}",
-            "check the partition's leader and replicas with `logctl topic describe`",
+            self._trouble.hint
+            if isinstance(self._trouble, AdvertisedUnreachable)
+            else "check the partition's leader and replicas with `logctl topic describe`",
         )
 
     def _halt(self, error: LogctlError) -> None:

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
 
 from logctl.client.connections import Client, Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.dial import AdvertisedUnreachable
 from logctl.client.link import Address, NotOffered
 from logctl.client.metadata_request import metadata_request as metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
@@ -79,6 +80,7 @@ _ELECTION_S: Final = 0.5
 
 METADATA_MAX_AGE_S: Final = 5.0
 """How often a reader or writer that keeps running looks for new partitions."""
+_CUT_OFF_CHECK_S: Final = 10.0
 _LEADER_AND_ISR: Final = 4
 _ASKED_AT_MOST: Final = 3
 """So many brokers are asked for the same, one after the other, while the first ones are silent."""
@@ -315,6 +317,19 @@ class Cluster:
         if broker is None:
             raise Unreachable(f"broker {node_id} is not in the cluster's list of live brokers")
         return broker.address
+
+    def is_cut_off(self, error: LogctlError | None) -> bool:
+        """Return whether retrying after this error is useless: the bootstrap address answers, but no advertised address
+        accepts a connection. A broker that has just failed gives the same error, so all brokers are tried."""
+        if not isinstance(error, AdvertisedUnreachable) or self._entrance is None:
+            return False
+        advertised = {broker.address for broker in self.brokers.values()}
+        if self._entrance in advertised:
+            return False
+        requests = {address: (address, metadata_request()) for address in (*advertised, self._entrance)}
+        answers, missing = self.client.scatter(requests, Deadline(_CUT_OFF_CHECK_S))
+        is_each_unreachable = all(isinstance(missing.get(address), AdvertisedUnreachable) for address in advertised)
+        return is_each_unreachable and self._entrance in answers
 
     def some_addresses(self) -> str:
         """Return the addresses of a few brokers of the last metadata, as a bootstrap list."""

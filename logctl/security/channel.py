@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common.errors import LogctlError
+from logctl.security.route import DIRECT
 
 if TYPE_CHECKING:
     import ssl
@@ -25,11 +26,13 @@ _RECORDS_BYTES: Final = 64 << 10
 
 
 class Access:
-    """What the listeners of a cluster require of a client. One for all connections: the TLS context is kept."""
+    """The route to a cluster's listeners, and what they require of a client. All connections share this object, which
+    keeps the TLS context."""
 
     def __init__(self, tls: TlsSettings | None = None, login: SaslLogin | None = None) -> None:
         self.tls = tls
         self.login = login
+        self.route = DIRECT
         self._contexts: list[ssl.SSLContext] = []
 
     def prepare(self) -> None:

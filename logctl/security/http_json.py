@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable
+from logctl.security.route import DIRECT, Route
 
 _RESPONSE_BYTES_MAX: Final = 256 << 20
 _CANCEL_CHECK_S: Final = 0.2
@@ -78,6 +79,7 @@ class JsonService:
         tls: ssl.SSLContext | None = None,
         login_hint: str = "",
         trust_hint: str = "",
+        route: Route = DIRECT,
     ) -> None:
         self.name = name
         self.urls = tuple(urls)
@@ -85,6 +87,7 @@ class JsonService:
         """The URL that answered last."""
         self._headers = {"Accept": "application/json", **(headers or {})}
         self._tls = tls
+        self._route = route
         self._login_hint = login_hint
         self._trust_hint = trust_hint
         self._connection: HttpConnection | None = None
@@ -154,8 +157,7 @@ class JsonService:
         try:
             if timeout_s <= 0:
                 raise TimeoutError
-            self._connection = HttpConnection(url, self._tls, timeout_s)
-            self._connection.http.connect()
+            self._connection = HttpConnection(url, self._tls, timeout_s, self._route)
         except (OSError, HTTPException, ValueError) as error:
             raise _NotSent(_failure_text(error, deadline)) from error
         return self._connection
@@ -180,13 +182,16 @@ class JsonService:
 
 
 class HttpConnection:
-    """A connection to a URL, through the environment's proxy unless the host is this machine."""
+    """An open connection to a URL. Where the route has no detour, the connection uses the environment's proxy, unless
+    the host is this machine."""
 
-    def __init__(self, url: str, tls: ssl.SSLContext | None, timeout_s: float) -> None:
+    def __init__(self, url: str, tls: ssl.SSLContext | None, timeout_s: float, route: Route = DIRECT) -> None:
+        """Connect. Raises OSError, HTTPException, ValueError and TunnelDown."""
         parts = urlsplit(url)
         host, is_tls = parts.hostname or "", parts.scheme == "https"
         port = parts.port or (443 if is_tls else 80)
-        is_direct = host in LOOPBACK or urllib.request.proxy_bypass(host)
+        is_routed = bool(route.detour(host, port))
+        is_direct = is_routed or host in LOOPBACK or urllib.request.proxy_bypass(host)
         proxy_url = None if is_direct else urllib.request.getproxies().get(parts.scheme)
         proxy = urlsplit(proxy_url if "://" in proxy_url else f"http://{proxy_url}") if proxy_url else None
         peer = (host, port) if proxy is None else (proxy.hostname or "", proxy.port or 80)
@@ -195,14 +200,25 @@ class HttpConnection:
         )
         self._prefix = parts.path
         self._headers: dict[str, str] = {}
-        if proxy is None:
-            return
-        login = basic_authorization(unquote(f"{proxy.username}:{proxy.password or ''}"))["Authorization"]
-        proxy_headers = {"Proxy-Authorization": login} if proxy.username else {}
-        if is_tls:
-            self.http.set_tunnel(host, port, proxy_headers)
-        else:
-            self._prefix, self._headers = url, proxy_headers
+        if proxy is not None:
+            login = basic_authorization(unquote(f"{proxy.username}:{proxy.password or ''}"))["Authorization"]
+            proxy_headers = {"Proxy-Authorization": login} if proxy.username else {}
+            if is_tls:
+                self.http.set_tunnel(host, port, proxy_headers)
+            else:
+                self._prefix, self._headers = url, proxy_headers
+        self.http.auto_open = 0  # http.client would reconnect without the route
+        try:
+            if is_routed:
+                self.http.sock = route.connect(host, port, timeout_s)
+                if is_tls:
+                    context = tls or ssl.create_default_context()
+                    self.http.sock = context.wrap_socket(self.http.sock, server_hostname=host)
+            else:
+                self.http.connect()
+        except BaseException:
+            self.http.close()
+            raise
 
     def is_closed(self) -> bool:
         """An idle connection is readable only when the server has closed it."""

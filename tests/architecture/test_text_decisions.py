@@ -17,7 +17,8 @@ FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",
     "admin/playbooks/expressions.py:_syntax": "the CEL library",
     "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
-    "admin/remote/connection.py:_unreachable": "paramiko",
+    "admin/contexts/ssh/connection.py:_unreachable": "paramiko",
+    "security/proxy_tunnel.py:connect": "python-socks",
     "cli/misuse.py:corrected": "Click",
     "cli/service/background.py:_wait_until_ready": "a JVM's log",
     "client/routing.py:refusal": "a broker",
@@ -147,4 +148,4 @@ def test_no_code_reads_the_errors_that_a_logctl_command_prints():
         if name_of(call.func) in _STRING_TESTS | _CUTS
         and any(isinstance(part, ast.Constant) and part.value in ("error: ", "hint: ") for part in call.args)
     }
-    assert reading == {"admin/remote/events.py:last_lines"}  # only leaves out advice from the output of any command
+    assert reading == {"admin/wording.py:last_lines"}  # only leaves out advice from the output of any command

@@ -21,7 +21,9 @@ from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.health import ClusterView, missing, unanswered
 from logctl.admin.wording import counted, listed
 from logctl.client.cluster_identity import OtherCluster
-from logctl.common.errors import AccessDenied
+from logctl.client.dial import AdvertisedUnreachable
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.security.route import TunnelDown
 
 _NOT_EFFECTS: Final = ("quorum-voters", "no-preferred-leader")
 
@@ -48,6 +50,9 @@ def broker_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) 
     """One cause for each broker that is down. A finding about a topic is an effect of each of its brokers."""
     if not down:
         return
+    if errors := _advertised_errors(evidence.view):
+        yield _no_route(evidence.view, errors, unexplained)
+        down = down - evidence.view.brokers.keys()
     view, damage = evidence.view, _damage(evidence.view, down)
     held = set().union(*damage.topics.values()) - damage.lagging
     of_topics = unexplained.take(lambda finding: _is_about_replicas(finding) and topic_of(finding) in held)
@@ -59,6 +64,36 @@ def broker_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) 
         shared = []
         if found or evidence.complete:
             yield _broker_down(evidence, broker, down, damage, found, lost_quorum)
+
+
+def _advertised_errors(view: ClusterView) -> list[LogctlError]:
+    """Return each broker's error if no advertised address can be reached, although a broker has given this view."""
+    errors: list[LogctlError] = [
+        error for _, error in sorted(view.silent.items()) if isinstance(error, AdvertisedUnreachable)
+    ]
+    return errors if len(errors) == len(view.brokers) else []
+
+
+def _no_route(view: ClusterView, errors: Sequence[LogctlError], unexplained: Unexplained) -> Cause:
+    """Return the one cause for all checks that failed for want of a route to the brokers."""
+    subjects = {f"broker {broker}" for broker in view.brokers}
+    unexplained.take(
+        lambda finding: (
+            finding.subject in subjects
+            or finding.check == "group-coordinators"
+            or (finding.obstacle is not None and unanswered(finding.obstacle))
+        )
+    )
+    return cause(
+        "broker-down",
+        "critical",
+        "cluster",
+        "No advertised address is reachable from here",
+        f"the bootstrap address answers and lists {counted(len(errors), 'running broker')}, which cannot be checked",
+        hint=errors[0].hint,
+        effects=[error.message for error in errors],
+        variant="route",
+    )
 
 
 def _take_own(unexplained: Unexplained, broker: int) -> list[HealthFinding]:
@@ -154,7 +189,7 @@ def _state(evidence: Evidence, broker: int) -> str:
 
 
 def _start_hint(evidence: Evidence, node_id: int) -> str:
-    if isinstance(error := evidence.view.silent.get(node_id), OtherCluster):
+    if isinstance(error := evidence.view.silent.get(node_id), OtherCluster | TunnelDown):
         return error.with_hint()
     node = evidence.local.get(node_id)
     if node is not None and node_id in evidence.suspended:
@@ -176,6 +211,8 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         )
     if node_id in evidence.machines:
         return f"read the node's log with `logctl node logs {node_id}`, then run `logctl node start {node_id}`"
+    if isinstance(error, AdvertisedUnreachable):
+        return error.with_hint()
     if node_id in evidence.view.brokers:
         return f"check that the broker runs, and that {evidence.view.brokers[node_id].address} is reachable"
     return f"start the node on its machine, or remove it permanently with `logctl node decommission {node_id} --drain`"

@@ -13,6 +13,7 @@ from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
+from logctl.security.route import TunnelDown
 
 
 def unreachable_cause(error: LogctlError, addresses: Sequence[Address], last: ClusterView | None = None) -> Cause:
@@ -21,6 +22,9 @@ def unreachable_cause(error: LogctlError, addresses: Sequence[Address], last: Cl
     if isinstance(error, AccessDenied):
         title = "The cluster refuses logctl's login"
         return cause("not-permitted", "critical", "cluster", title, error.message, hint=error.hint, variant="login")
+    if isinstance(error, TunnelDown):
+        title = "The tunnel to the cluster is down"
+        return cause("broker-down", "critical", "cluster", title, error.message, hint=error.hint, variant="tunnel")
     nodes = _local_nodes(addresses, last)
     suspended = [node for node in nodes if local_nodes.is_suspended(node)]
     down = [node for node in nodes if not node.is_running]

@@ -14,7 +14,7 @@ from logctl.common.errors import UsageError
 from logctl.common.files.yaml_text import YamlNode, compose
 
 Fields = dict[str, Any]
-"""Of one context: text, a dict of text for `properties`, and a dict of such dicts for `nodes`."""
+"""Of one context: text, a dict of text for `properties` and `address_map`, and a dict of such dicts for `nodes`."""
 
 
 def parse(text: str, source: str, known: Mapping[str, Sequence[str]]) -> tuple[str | None, dict[str, Fields]]:
@@ -51,8 +51,8 @@ class _Reader:
         self._known(fields, tuple(self._fields), f"context {name}")
         values: Fields = {}
         for field, (_, value) in fields.items():
-            if field == "properties":
-                pairs = self._mapping(value, f"{name}.properties")
+            if field in ("properties", "address_map"):
+                pairs = self._mapping(value, f"{name}.{field}")
                 values[field] = {key: self._text(one, f"{name}.{key}") for key, (_, one) in pairs.items()}
             elif field == "node_defaults":
                 values[field] = self._machine(value, f"{name}.{field}")
@@ -113,6 +113,15 @@ class _Reader:
     def _chosen(self, node: YamlNode, field: str, name: str) -> str:
         text = self._text(node, f"{name}.{field}")
         choices = self._fields[field]
+        if not text and field in ("ssh", "proxy"):
+            raise self._wrong(node, f"{name}.{field} is empty", "give a value, or remove the field to connect directly")
+        if field == "proxy":  # here, so that no command shows a URL with a password
+            from logctl.security.proxy_tunnel import parse_proxy_url
+
+            try:
+                parse_proxy_url(text)
+            except UsageError as error:
+                raise self._wrong(node, f"{name}.{field}: {error.message}", error.hint) from None
         if choices and text and text not in choices:
             raise self._wrong(node, f"{name}.{field} must be one of {', '.join(choices)}, not {text}")
         return text

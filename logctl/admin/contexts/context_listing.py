@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Final, TypedDict
+from typing import TYPE_CHECKING, Annotated, Final, Literal, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, Column, plain
 from logctl.admin.listings.listing import Listing
@@ -24,6 +24,25 @@ class ListedContext(TypedDict):
         "confirmed with the name of the resource)",
     ]
     colour: str | None
+    route: Annotated[str | None, "the tunnel and mapped addresses, as options of `context add`; null if direct"]
+
+
+class TestedBroker(TypedDict):
+    id: int
+    address: Annotated[str, "the advertised address"]
+    route: Annotated[str | None, "the mapped address and the tunnel; null for a direct connection"]
+    tls_version: str | None
+    certificate_until_ms: Annotated[int | None, "expiry of the broker's certificate, ms since 1970; null without TLS"]
+    error: Annotated[str | None, "null if the address, TLS, the login and the cluster id are right"]
+
+
+DutyVerdict = Literal["yes", "partly", "no", "unknown"]
+
+
+class TestedDuty(TypedDict):
+    name: Annotated[str, "topics, reassignment, quotas, acls, compaction or lag"]
+    possible: DutyVerdict
+    reason: Annotated[str, "what limits the duty; empty if it is possible"]
 
 
 LISTED: Final = Listing(
@@ -36,6 +55,7 @@ LISTED: Final = Listing(
         plain("GUARD", "guard"),
         plain("CLUSTER", "cluster_id", spare=DETAIL),
         plain("COLOUR", "colour", wide=True),
+        plain("ROUTE", "route", wide=True),
     ),
 )
 
@@ -48,4 +68,5 @@ def context_item(context: Context, contexts: Contexts) -> ListedContext:
         "cluster_id": context.cluster_id,
         "guard": context.guard,
         "colour": context.colour,
+        "route": context.route_options or None,
     }

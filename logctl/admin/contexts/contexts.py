@@ -12,6 +12,7 @@
         colour: red                                # of the name, where it is shown
         guard: type-name                           # none, confirm, type-name, read-only
         nodes: {kafka-1: {host: 10.0.0.1}}         # the machines of its nodes (inventory.py)
+        ssh: ops@bastion                           # or `proxy`; also `address_map` (routes.py)
 
 Only its owner can read the file (0600 in a folder of 0700). It is replaced atomically, and refused when others could
 have written it, or could read a secret in it. It is read strictly: a duplicate or an unknown field is named with its
@@ -53,6 +54,17 @@ class Context(NamedTuple):
     guard: str = "none"
     node_defaults: Mapping[str, Any] = {}
     nodes: Mapping[str, Mapping[str, Any]] = {}
+    ssh: str | None = None
+    proxy: str | None = None
+    proxy_password: str | None = None
+    address_map: Mapping[str, str] = {}
+
+    @property
+    def route_options(self) -> str:
+        """Return the route as options of `context add`, without the proxy's password; empty for direct connections."""
+        options = [("--ssh", self.ssh), ("--proxy", self.proxy)]
+        options += [("--map-address", "=".join(pair)) for pair in self.address_map.items()]
+        return " ".join(f"{option} {shlex.quote(value)}" for option, value in options if value)
 
 
 _KNOWN: Final[dict[str, tuple[str, ...]]] = {
@@ -64,6 +76,10 @@ _KNOWN: Final[dict[str, tuple[str, ...]]] = {
     "guard": GUARDS,
     "node_defaults": (),
     "nodes": (),
+    "ssh": (),
+    "proxy": (),
+    "proxy_password": (),
+    "address_map": (),
 }
 
 
@@ -196,7 +212,8 @@ def _refuse_shared(contexts: Contexts, place: Path, mode: int) -> None:
 def _holds_secret(context: Context) -> bool:
     from logctl.admin.contexts.properties import holds_secret
 
-    return any(holds_secret(name, value) for name, value in context.properties.items())
+    values = {**context.properties, "proxy.password": context.proxy_password or ""}
+    return any(holds_secret(name, value) for name, value in values.items())
 
 
 def _chmod(place: Path) -> str:

@@ -136,6 +136,15 @@ def jump_hosts(host: RemoteHost, hosts: Mapping[str, RemoteHost]) -> list[Remote
     return way[:0:-1]
 
 
+def tunnel_hosts(context: Context) -> list[RemoteHost]:
+    """Return the machines of the context's SSH tunnel in the order of connecting; none without such a tunnel."""
+    if not context.ssh:
+        return []
+    hosts = hosts_of(context)
+    last = jump_host(context.ssh, hosts)
+    return [*jump_hosts(last, hosts), last]
+
+
 def inventory(name: str | None) -> tuple[Context, dict[str, RemoteHost]]:
     """The context of that name, or the current one, and its machines. Raises UsageError where it lists none."""
     contexts = load()

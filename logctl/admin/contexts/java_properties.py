@@ -25,6 +25,11 @@ _KERBEROS_MODULE: Final = "com.sun.security.auth.module.Krb5LoginModule"
 
 def java_properties(target: ClusterTarget, found: ConnectionSettings, ask: Ask) -> dict[str, str]:
     """Empty for PLAINTEXT. Raises UsageError for a connection that Java's clients cannot make."""
+    if found.context is not None and found.context.route_options:
+        raise UsageError(
+            f"Java clients cannot use the route of context {found.context.name} ({found.context.route_options})",
+            "run this command on a machine that reaches the brokers directly, with a context that has no route",
+        )
     if found.access is None or found.protocol == "PLAINTEXT":
         return {}
     values = MergedProperties()

@@ -8,6 +8,8 @@ The address comes from the first of these that names one; several URLs are separ
 A login (password or client certificate) is sent only to the URLs of its own source. That of a context never goes to an
 address that the context does not name; that of a --command-config file without a URL, or of -X, goes to any. Where
 none applies, a running service of `logctl up --service-logins` gets the login that its data folder stores.
+
+Requests take the route of the context, except those to a service of this machine that the context does not name.
 """
 
 from __future__ import annotations
@@ -27,6 +29,7 @@ from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_c
 from logctl.admin.plugins import ServiceKind
 from logctl.client.deadline import Deadline
 from logctl.common.errors import UsageError
+from logctl.security.route import DIRECT
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonService
@@ -68,7 +71,9 @@ def find_service(session: Session, kind: ServiceKind) -> JsonService | None:
         urls = settings.urls or _local_urls(session, kind)
         if not urls:
             return None
-        session.services[kind.name] = _client(kind, settings._replace(urls=urls), session)
+        session.services[kind.name] = _client(
+            kind, settings._replace(urls=urls), session, is_discovered=not settings.urls
+        )
     service: JsonService = session.services[kind.name]
     return service
 
@@ -181,11 +186,15 @@ def _local_urls(session: Session, kind: ServiceKind) -> tuple[str, ...]:
     return parse_urls(kind, ",".join(local_urls(session, kind)))
 
 
-def _client(kind: ServiceKind, settings: ServiceSettings, session: Session) -> JsonService:
+def _client(kind: ServiceKind, settings: ServiceSettings, session: Session, *, is_discovered: bool) -> JsonService:
     from logctl.local.folder_logins import local_service_login
-    from logctl.security.http_json import JsonService, basic_authorization
+    from logctl.security.http_json import LOOPBACK, JsonService, basic_authorization
 
-    login = settings.properties.secret(LOGIN, session.ask) or local_service_login(kind.name, settings.urls)
+    is_local = not settings.of_context and all(urlsplit(url).hostname in LOOPBACK for url in settings.urls)
+    route = DIRECT if is_local or is_discovered else session.cluster.client.route
+    login = settings.properties.secret(LOGIN, session.ask)
+    if not login and route.tunnel is None:
+        login = local_service_login(kind.name, settings.urls)
     tls = None
     if any(url.startswith("https:") for url in settings.urls):
         from logctl.security.tls import client_contexts
@@ -205,4 +214,4 @@ def _client(kind: ServiceKind, settings: ServiceSettings, session: Session) -> J
         )
     headers = basic_authorization(login.reveal()) if login else {}
     trust_hint = f"set {kind.prefix}ssl.ca.location to the certificate of the issuing CA, {where.replace(',', '')}"
-    return JsonService(f"the {kind.title}", settings.urls, headers, tls, hint, trust_hint)
+    return JsonService(f"the {kind.title}", settings.urls, headers, tls, hint, trust_hint, route)

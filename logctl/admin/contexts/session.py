@@ -106,11 +106,11 @@ class Session(NamedTuple):
 def open_session(
     target: ClusterTarget, timeout_s: float, front_end: FrontEnd = SILENT
 ) -> AbstractContextManager[Session]:
-    """A session with the cluster that the target names. Nothing is sent yet. Raises UsageError.
+    """A session with the cluster that the target names. Raises as `resolve_connection`.
 
     At its end, a cluster that is not the one its context was made for is warned about: changes refuse it themselves.
     """
-    found = resolve_connection(target, front_end.ask)
+    found = resolve_connection(target, front_end.ask, timeout_s)
     for sentence in found.warnings:
         front_end.warn(sentence)
     return session_with(found, target, timeout_s, front_end)

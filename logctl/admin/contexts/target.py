@@ -16,6 +16,7 @@ address.
 
 from __future__ import annotations
 
+import math
 import os
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
@@ -174,10 +175,18 @@ def refuse_to_ask(purpose: str) -> NoReturn:
     raise UsageError("a secret is needed, but this command cannot prompt for one", where=purpose)
 
 
-def resolve_connection(target: ClusterTarget, ask: Ask = refuse_to_ask) -> ConnectionSettings:
-    """Resolve the target to addresses and client settings. Nothing is sent; `ask` is called for a password that must be
-    typed. Raises UsageError."""
-    return _resolve(target, ask)._replace(expected_cluster=ExpectedCluster())
+def resolve_connection(
+    target: ClusterTarget, ask: Ask = refuse_to_ask, timeout_s: float = math.inf
+) -> ConnectionSettings:
+    """Resolve the target to addresses and client settings, and open the context's SSH tunnel. Nothing is sent to a
+    broker; `ask` is called for a password that must be typed. Raises UsageError, and the errors of an SSH login."""
+    settings = _resolve(target, ask)._replace(expected_cluster=ExpectedCluster())
+    if settings.context is not None and settings.context.route_options:
+        from logctl.admin.contexts.routes import open_route
+
+        assert settings.access is not None
+        settings.access.route = open_route(settings.context, ask, timeout_s)
+    return settings
 
 
 def _resolve(target: ClusterTarget, ask: Ask) -> ConnectionSettings:

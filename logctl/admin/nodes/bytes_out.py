@@ -23,6 +23,7 @@ from logctl.common import metrics_listener
 from logctl.common.errors import LogctlError
 from logctl.local.folder_logins import node_metrics_login
 from logctl.security.http_json import basic_authorization
+from logctl.security.route import Route
 
 _COUNTER: Final = re.compile(rb'\nkafka_server_brokertopicmetrics_bytesout_total\{topic="([\w.-]+)"\} ([1-9]\d*)')
 _LOOPBACK: Final = re.compile(r"localhost|127\.[\d.]+|::1")
@@ -58,7 +59,7 @@ class ReadMeter:
                 try:
                     if not patience.expired:
                         sampled[broker] = sampled_bytes(view.cluster_id, broker)
-                        counters[broker] = _scrape(*self._addresses[broker], view.cluster_id)
+                        counters[broker] = _scrape(cluster.client.route, *self._addresses[broker], view.cluster_id)
                 except (OSError, HTTPException, LogctlError):
                     del self._addresses[broker]
         return self.take(view, counters, sampled)
@@ -108,10 +109,11 @@ def metrics_address(listener: str, broker_host: str) -> tuple[str, int] | None:
     return (broker_host, port) if port else None
 
 
-def _scrape(host: str, port: int, cluster_id: str | None = None) -> Counters:
+def _scrape(route: Route, host: str, port: int, cluster_id: str | None = None) -> Counters:
     """Return the counters that are not 0. Raises OSError, HTTPException and LogctlError."""
-    login = node_metrics_login(cluster_id, host, port)
+    login = None if route.tunnel else node_metrics_login(cluster_id, host, port)
     with closing(HTTPConnection(host, port, _PATIENCE_S)) as connection:
+        connection.sock = route.connect(host, port, _PATIENCE_S)
         connection.request("GET", "/metrics", headers=basic_authorization(login.reveal()) if login else {})
         text = connection.getresponse().read(_RESPONSE_BYTES_MAX)
     if b"kafka_server_replicamanager_leadercount" not in text or len(text) == _RESPONSE_BYTES_MAX:

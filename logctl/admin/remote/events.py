@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
-from logctl.admin.remote.known_hosts import HostKey
+from logctl.admin.contexts.ssh.known_hosts import HostKey
+from logctl.admin.wording import last_lines
 from logctl.common.errors import LogctlError
 
 StreamName = Literal["stdout", "stderr"]
-_LONGEST: Final = 500
 
 
 class RemoteOutput(NamedTuple):
@@ -54,12 +54,6 @@ class RemoteDone(NamedTuple):
     def complaint(self) -> str:
         """The cause of a failure: the end of stderr, or else the last line of stdout."""
         return last_lines(self.error_text) or last_lines(self.text, 1)
-
-
-def last_lines(text: str, count: int = 3) -> str:
-    """The end of a command's output as one line. The last line alone is often advice, as that of systemctl."""
-    lines = [line.strip() for line in text.split("\n") if line.strip() and not line.startswith("hint: ")]
-    return "; ".join(line if len(line) <= _LONGEST else f"{line[:_LONGEST]}..." for line in lines[-count:])
 
 
 class RemoteKey(NamedTuple):

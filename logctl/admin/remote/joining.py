@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import suppress
@@ -17,15 +16,16 @@ from logctl.admin.remote.scripts import script_text
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.security.route import Route
 
 _JOIN_TIMEOUT_S: Final = 300.0
 _ROUND_S: Final = 5.0
 _CONNECT_TIMEOUT_S: Final = 2.0
 
 
-def is_listening(host: str, port: int) -> bool:
+def is_listening(route: Route, host: str, port: int) -> bool:
     """Whether the address accepts connections from this machine, whatever its security protocol."""
-    with suppress(OSError, UnicodeError), socket.create_connection((host, port), _CONNECT_TIMEOUT_S):
+    with suppress(OSError, UnicodeError), route.connect(host, port, _CONNECT_TIMEOUT_S):
         return True
     return False
 
@@ -35,7 +35,7 @@ def has_listening_server(cluster: Cluster) -> bool:
     cluster.client.add_fallback()
     addresses = cluster.client.bootstrap
     pool = ThreadPoolExecutor(len(addresses) or 1)
-    attempts = [pool.submit(is_listening, *address) for address in addresses]
+    attempts = [pool.submit(is_listening, cluster.client.route, *address) for address in addresses]
     pool.shutdown(wait=False)
     return any(attempt.result() for attempt in as_completed(attempts))
 
@@ -53,9 +53,9 @@ def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str
         return True
     name, host, port = awaited["broker"]
     backoff = Backoff()
-    while not is_listening(host, port):
+    while not is_listening(cluster.client.route, host, port):
         if _succeeds(nodes, name, ["python3", "-c", script_text("reach"), host, str(port)]) and not is_listening(
-            host, port
+            cluster.client.route, host, port
         ):
             return False
         _check_running(nodes, awaited["machines"])

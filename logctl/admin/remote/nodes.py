@@ -29,8 +29,9 @@ from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
 from logctl.admin.contexts.inventory import RemoteHost, jump_hosts, select
+from logctl.admin.contexts.ssh.connection import AskSecret, SshConnection
+from logctl.admin.contexts.ssh.known_hosts import HostKey, KnownHosts
 from logctl.admin.remote.command import CommandIo, RemoteCommand, carry_out_command, joined
-from logctl.admin.remote.connection import AskSecret, SshConnection
 from logctl.admin.remote.events import (
     RemoteDone,
     RemoteEvent,
@@ -41,7 +42,6 @@ from logctl.admin.remote.events import (
     StreamName,
 )
 from logctl.admin.remote.kept import KeptOutput, Lines
-from logctl.admin.remote.known_hosts import HostKey, KnownHosts
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file

@@ -192,9 +192,14 @@ def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
 
 
 def finish(errors: Mapping[str, LogctlError]) -> None:
-    """Raise PartialFailure if parts of a printed listing could not be read."""
+    """Raise PartialFailure if parts of a printed listing could not be read, with the hint that all errors share."""
     if errors:
-        raise PartialFailure("this logctl command's output is incomplete", [str(error) for error in errors.values()])
+        hints = {error.hint for error in errors.values() if error.hint}
+        raise PartialFailure(
+            "this logctl command's output is incomplete",
+            [str(error) for error in errors.values()],
+            hints.pop() if len(hints) == 1 else "",
+        )
 
 
 def as_json(document: object) -> str:

@@ -53,8 +53,9 @@ def cluster_operations(cluster: Cluster, deadline: Deadline) -> int:
     return _describe(cluster, deadline, operations=True).cluster_authorized_operations
 
 
-def topic_operations(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, int]:
-    """Return the user's authorized operations on each topic as a bit field; negative if they are not reported."""
+def topic_operations(cluster: Cluster, names: Iterable[str] | None, deadline: Deadline) -> dict[str, int]:
+    """Return the user's authorized operations on each topic, or on all with None, as a bit field; negative if they are
+    not reported."""
     return {
         topic.name: 0 if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED else topic.topic_authorized_operations
         for topic in cluster.ask(metadata_request(names, operations=True), deadline).topics

@@ -191,6 +191,28 @@ def describe_each(
     return Gathered(settings, missing)
 
 
+def misrouted_brokers(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> dict[int, int]:
+    """Return the brokers at whose address another broker answers, each with that other broker.
+
+    No response names its sender, but a broker describes only its own settings. Where the user may not read these, no
+    broker is returned.
+    """
+
+    def described(asked: Mapping[int, Iterable[int]]) -> dict[int, list[int]]:
+        requests = {
+            broker: _describe_request([Entity("broker", str(node)) for node in nodes], ["broker.id"], detailed=False)
+            for broker, nodes in asked.items()
+        }
+        return {
+            broker: [int(result.resource_name) for result in response.results if not result.error_code]
+            for broker, response in cluster.scatter(requests, deadline).answers.items()
+        }
+
+    suspects = [broker for broker, own in described({broker: [broker] for broker in brokers}).items() if not own]
+    others = described({broker: cluster.brokers.keys() - {broker} for broker in suspects})
+    return {broker: nodes[0] for broker, nodes in others.items() if len(nodes) == 1}
+
+
 def topic_configs(
     cluster: Cluster, topics: Iterable[str], deadline: Deadline, names: list[str] | None = None
 ) -> tuple[dict[str, list[DescribeConfigsResourceResult]], dict[str, LogctlError]]:

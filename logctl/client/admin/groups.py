@@ -138,6 +138,17 @@ def group_operations(cluster: Cluster, group: str, deadline: Deadline) -> int:
     return operations
 
 
+def may_describe(cluster: Cluster, groups: Mapping[int, list[str]], deadline: Deadline) -> dict[str, bool]:
+    """Return whether the user may describe each group. `groups`: the names to ask each broker about. A broker checks
+    the right first, so it need not be the coordinator, and the group need not exist."""
+    requests = {broker: describe_classic_request(names) for broker, names in groups.items()}
+    return {
+        group.group_id: group.error_code != errors.GROUP_AUTHORIZATION_FAILED
+        for response in cluster.scatter(requests, deadline).answers.values()
+        for group in response.groups
+    }
+
+
 def delete_group(coordinators: Coordinators, group: str, deadline: Deadline) -> LogctlError | None:
     """Delete a group, and return the refusal or None.
 

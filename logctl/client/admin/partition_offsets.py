@@ -261,7 +261,7 @@ def spots_at(
         left = [place for place in left if place in retriable]
         if left:
             backoff.pause(patience)
-        if left and patience.expired:
+        if left and (patience.expired or cluster.is_cut_off(retriable[left[0]])):
             spots.failures.update(retriable)
             break
         if left:

@@ -79,6 +79,7 @@ class SshServer:
     def start(self) -> None:
         config = self.folder / "sshd_config"
         config.write_text(_CONFIG.format(host=self.host, port=self.port, folder=self.folder, path=os.environ["PATH"]))
+        (self.folder / "sshd.log").unlink(missing_ok=True)
         with (self.folder / "sshd.log").open("ab") as log:
             self._process = subprocess.Popen([*self._launcher, str(SSHD), "-D", "-e", "-f", str(config)], stderr=log)
         wait_until(lambda: b"Server listening" in (self.folder / "sshd.log").read_bytes(), "sshd", 10)
@@ -95,9 +96,21 @@ class SshServer:
         for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
             os.kill(int(child), signal.SIGKILL)
 
+    def crash(self) -> None:
+        """End the server and its connections."""
+        assert self._process is not None
+        self._process.send_signal(signal.SIGSTOP)
+        self.break_connections()
+        self._process.kill()
+        self._process.wait()
+
+    @property
+    def login_count(self) -> int:
+        """The logins since the last start."""
+        return (self.folder / "sshd.log").read_text().count("Accepted publickey")
+
     def change_host_key(self) -> None:
         self.stop()
-        (self.folder / "sshd.log").unlink()
         make_key(self.host_key)
         self.start()
 

@@ -44,7 +44,7 @@ def test_a_word_that_fits_nowhere_offers_nothing() -> None:
 
 FREE = {
     "", "--", "ADDRESS", "AFTER", "AT_MOST", "BATCH_SIZE", "BEFORE", "CAUSE", "DAYS", "DIR", "DURATION", "FACTOR",
-    "FILE",
+    "ADVERTISED", "FILE",
     "HOST", "ID", "INTEGER", "KEY", "KIND", "MEMBER", "N", "NAME", "NEW", "NUMBER", "OFFSET", "PARTITION", "PARTITIONS",
     "PATH", "PATTERN", "PERCENT", "PLACE", "PORT", "POSITION", "PRINCIPAL", "PT", "RATE", "RECORDS", "REGEX",
     "REPLICATION_FACTOR", "RULE", "SHA", "SIZE", "STATE", "STEP", "TEMPLATE", "TEXT", "TIME", "TOKEN", "TOTAL", "URL",

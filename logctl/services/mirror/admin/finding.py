@@ -143,7 +143,7 @@ def _source_session(
 ) -> Iterator[Session]:
     target = mirror_side(definition.source if source is None else source)
     try:
-        found = resolve_connection(target, front_end.ask)
+        found = resolve_connection(target, front_end.ask, timeout_s)
     except UsageError as error:
         if source:
             raise

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.remote.events import last_lines
+from logctl.admin.wording import last_lines
 from logctl.common.errors import UsageError
 
 _END_S: Final = 1.0

@@ -7,15 +7,19 @@ paramiko is imported on first use. It connects, encrypts and authenticates; whic
 from __future__ import annotations
 
 import socket
+import threading
+import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.inventory import SSH_PORT, RemoteHost
-from logctl.admin.remote.known_hosts import HostKey, KnownHosts
-from logctl.admin.remote.login_keys import LoginKeys
-from logctl.admin.remote.proxy_command import ProxyProcess
+from logctl.admin.contexts.ssh.known_hosts import HostKey, KnownHosts
+from logctl.admin.contexts.ssh.login_keys import LoginKeys
+from logctl.admin.contexts.ssh.proxy_command import ProxyProcess
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied, Unreachable
+from logctl.security.route import TunnelDown
 
 if TYPE_CHECKING:
     import paramiko
@@ -37,6 +41,7 @@ class SshConnection:
         self._through = through
         self._transport: paramiko.Transport | None = None
         self._proxy: ProxyProcess | None = None
+        self._probing = threading.Lock()
 
     def negotiate(self, known: KnownHosts) -> HostKey:
         """Connect and return the key that the host shows. It prefers the type that is recorded. Raises Unreachable."""
@@ -79,6 +84,37 @@ class SshConnection:
             return self._transport.open_session(timeout=self._timeout_s)
         except (paramiko.SSHException, EOFError, OSError) as error:
             raise self._unreachable(error) from None
+
+    def forward(self, host: str, port: int, timeout_s: float) -> paramiko.Channel:
+        """Open a channel to an address that the SSH server resolves and connects to. Raises OSError, and TunnelDown if
+        the server forbids that. A connection whose server has stopped answering is closed."""
+        paramiko = loaded_paramiko()
+        assert self._transport is not None
+        ends_s = time.monotonic() + timeout_s
+        try:
+            return self._transport.open_channel("direct-tcpip", (host, port), ("127.0.0.1", 0), timeout=timeout_s)
+        except (paramiko.SSHException, EOFError) as error:
+            if getattr(error, "code", None) == paramiko.OPEN_FAILED_ADMINISTRATIVELY_PROHIBITED:
+                raise TunnelDown(
+                    f"the SSH host {self.host.name} forbids forwarding to {host}:{port}",
+                    "ask its administrator to allow that with AllowTcpForwarding and PermitOpen",
+                ) from None
+        if time.monotonic() < ends_s:
+            raise ConnectionError("the connection is refused there, or the host name does not resolve")
+        threading.Thread(target=self._close_if_silent, name="ssh probe", daemon=True).start()
+        raise TimeoutError("no answer to the connection attempt")
+
+    def _close_if_silent(self) -> None:
+        """Send a request that every SSH server answers, and close the connection if no answer comes."""
+        assert self._transport is not None
+        if not self._probing.acquire(blocking=False):  # paramiko can await only one such answer
+            return
+        watchdog = threading.Timer(_KEEPALIVE_S, self._transport.close)
+        watchdog.start()
+        with suppress(loaded_paramiko().SSHException, EOFError, OSError):
+            self._transport.global_request("keepalive@openssh.com")
+        watchdog.cancel()
+        self._probing.release()
 
     def close(self) -> None:
         if self._transport is not None:
@@ -165,7 +201,8 @@ class SshConnection:
     def _refused(self, reason: str) -> AccessDenied:
         return AccessDenied(
             f"{self.host.name}: cannot log in as {self.host.login_name} at {self.host.host}: {reason}",
-            "name the SSH key file with `key:` in the inventory, or add the key to the SSH agent with ssh-add",
+            "add the SSH key to the agent with ssh-add, or name its file with IdentityFile in ~/.ssh/config or with "
+            "`key:` in the inventory",
         )
 
 

@@ -64,9 +64,15 @@ class HostKeyChanged(AccessDenied):
 
 
 class KnownHosts:
-    """The keys in the user's file and in that of the machine."""
+    """The keys in the user's file and in that of the machine. Hints name `record_command` as the way to add a key."""
 
-    def __init__(self, own: Path | None = None, others: Sequence[Path] = (_FOR_ALL,)) -> None:
+    def __init__(
+        self,
+        own: Path | None = None,
+        others: Sequence[Path] = (_FOR_ALL,),
+        record_command: str = "logctl node ssh-check",
+    ) -> None:
+        self._record_command = record_command
         self.own = own or Path(os.path.expanduser("~/.ssh/known_hosts"))
         self._files = (self.own, *others)
 
@@ -90,9 +96,9 @@ class KnownHosts:
         if not valid:
             raise HostKeyUnknown(
                 f"{label}: the SSH host key is not known: {shown}",
-                "run `logctl node ssh-check` to verify and record the host key",
+                f"run `{self._record_command}` to verify and record the host key",
             )
-        raise _changed(label, _name(host, port), shown, valid)
+        raise _changed(label, _name(host, port), shown, valid, self._record_command)
 
     def record(self, host: str, port: int, key: HostKey) -> None:
         """Add a line to the user's file. Raises OperationFailed."""
@@ -111,7 +117,9 @@ class KnownHosts:
             raise OperationFailed(sentence) from None
 
 
-def _changed(label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey]) -> HostKeyChanged:
+def _changed(
+    label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey], record_command: str
+) -> HostKeyChanged:
     alike = [entry for entry in valid if entry.key.kind == shown.kind] or valid
     recorded = ", ".join(f"{entry.key} ({entry.place})" for entry in alike)
     return HostKeyChanged(
@@ -119,7 +127,7 @@ def _changed(label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey
         "no credentials or commands were sent to the machine",
         "an attacker may be intercepting the connection. If the machine was reinstalled, compare the fingerprint at "
         f"its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "
-        f"-f {shlex.quote(str(alike[0].path))}`, and record the new one with `logctl node ssh-check`",
+        f"-f {shlex.quote(str(alike[0].path))}`, and record the new one with `{record_command}`",
     )
 
 

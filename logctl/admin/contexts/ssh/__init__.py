@@ -1,0 +1,1 @@
+"""SSH connections: host keys, login keys, and the tunnel of a context."""
