@@ -1,11 +1,11 @@
 """Compares the broker's CPU time per request with that of a commit, precisely enough for differences of 2 %.
 
-    .venv/bin/python tests/bench/request_cpu.py COMMIT [--pairs 14] [--seconds 1.5]
+    .venv/bin/python tests/bench/request_cpu.py COMMIT [--pairs 16] [--seconds 1]
 
 Two nodes on one processor take turns of a few milliseconds under the same load, so that other work slows both alike.
 A pair's result is the median ratio of its turns. Each pair consists of new processes, because the memory layout of a
-process changes its speed by more than a percent. The table has the mean of the pairs with two standard errors. Records
-have 100 bytes, and the nodes do not flush. The run takes about two and a half minutes.
+process changes its speed by more than a percent. The table has the median of the pairs with its confidence interval.
+Records have 100 bytes, and the nodes do not flush. The run takes about two and a half minutes.
 
 The last lines time the periodic work of a full table of clients, which a median of turns does not see.
 """
@@ -70,8 +70,8 @@ LOADS = {
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("commit")
-    parser.add_argument("--pairs", type=int, default=14)
-    parser.add_argument("--seconds", type=float, default=1.5, help="duration of each load in a pair")
+    parser.add_argument("--pairs", type=int, default=16)
+    parser.add_argument("--seconds", type=float, default=1.0, help="duration of each load in a pair")
     options = parser.parse_args()
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
@@ -80,12 +80,16 @@ def main() -> None:
         pairs = [measure_pair(sources, options.seconds, (-1) ** pair) for pair in range(options.pairs)]
         for title, results in zip(LOADS, zip(*pairs, strict=True), strict=True):
             costs_us, percents = zip(*results, strict=True)
-            mean, error = statistics.mean(percents), 2 * statistics.stdev(percents) / len(percents) ** 0.5
-            verdict = (
-                "met" if mean + error <= GOAL_PERCENT else "MISSED" if mean - error > GOAL_PERCENT else "undecided"
-            )
-            print(f"{title:36} {statistics.median(costs_us):6.1f} µs {mean:+5.1f} % ± {error:.1f}  goal 2 %: {verdict}")
+            print(f"{title:36} {statistics.median(costs_us):6.1f} µs {judged(sorted(percents))}")
         time_full_table(Path(scratch, "table"))
+
+
+def judged(percents: list[float]) -> str:
+    """Format the median of the sorted results, its confidence interval of about 95 %, and the verdict."""
+    skipped = max(0, int(len(percents) / 2 - len(percents) ** 0.5))
+    low, high = percents[skipped], percents[-1 - skipped]
+    verdict = "met" if high <= GOAL_PERCENT else "MISSED" if low > GOAL_PERCENT else "undecided"
+    return f"{statistics.median(percents):+5.1f} % ({low:+.1f} to {high:+.1f})  goal {GOAL_PERCENT:g} %: {verdict}"
 
 
 def measure_pair(sources: tuple[Path, Path], seconds: float, order: int) -> list[tuple[float, float]]:

@@ -219,7 +219,7 @@ class Fetching:
             self.broker.throttles.leader.record(self._throttled_bytes, now_ms)
         topics: dict[str | bytes, FetchableTopicResponse] = {}
         for wanted, result in results:
-            key = wanted.key[0]
+            key = wanted.name or wanted.topic_id
             if key not in topics:
                 topics[key] = FetchableTopicResponse(wanted.name, wanted.topic_id, [])
             topics[key].partitions.append(result)
