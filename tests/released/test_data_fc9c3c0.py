@@ -60,6 +60,9 @@ def test_a_recording_replays_with_its_rows(files, view):
     rows = json.loads((files / "rows.json").read_bytes())[view]
     assert rows
     rows = [{RENAMED_COLUMNS.get(title, title): cell for title, cell in row.items()} for row in rows]
+    for row in rows:
+        if row.get("PATTERN-TYPE") == "prefixed":
+            row["RESOURCE-NAME"] += "*"  # a narrow table leaves out the pattern type
     assert not list(differences(rows, replayed_rows(files / "secured.rec", view), view))
 
 

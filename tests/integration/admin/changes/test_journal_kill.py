@@ -176,7 +176,7 @@ def test_a_dry_run_of_either_shows_what_is_left_and_does_nothing(world: World, l
     plan_id = killed(world, logctl, Kill(3, "after"))
     left = logctl("audit", "resume", plan_id, "--dry-run", "--exit-code")
     assert left.code == 3
-    assert "\n\nkeep old-1 for 5 s\nkeep old-2 for 5 s\n" in left.out
+    assert "\n\nchange the settings of topic old-1\nchange the settings of topic old-2\n" in left.out
     back = logctl("audit", "undo", plan_id, "--dry-run", "-o", "json")
     assert [step["action"] for step in json.loads(back.out)["steps"]] == ["topic.delete"]
     assert world.topics() == {**BEFORE, "new": {}}
