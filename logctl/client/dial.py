@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import socket
 import threading
+import time
 from typing import Any, Final
 
 from logctl.common.errors import Unreachable
@@ -66,12 +67,14 @@ class DirectDial:
             self._socket = None
 
 
-class TunnelDial:
-    """Connects in a thread, because tunnels block. The thread reports its end by closing one socket of a pair."""
+class ThreadDial:
+    """Connects in a thread, for a tunnel or after a delay. The thread reports its end by closing one socket of a
+    pair."""
 
     wants_write = False
 
-    def __init__(self, route: Route, host: str, port: int) -> None:
+    def __init__(self, route: Route, host: str, port: int, delay_s: float) -> None:
+        self._delay_s = delay_s
         self._signal, other_end = socket.socketpair()
         self._outcome: socket.socket | Exception | None = None
         self._is_closed = False
@@ -79,6 +82,7 @@ class TunnelDial:
 
     def _connect(self, route: Route, host: str, port: int, signal: socket.socket) -> None:
         with signal:
+            time.sleep(self._delay_s)
             try:
                 self._outcome = route.connect(host, port, _TUNNEL_TIMEOUT_S)
             except Exception as error:
@@ -106,9 +110,11 @@ class TunnelDial:
             self._outcome.close()
 
 
-def dial(route: Route, host: str, port: int) -> DirectDial | TunnelDial:
+def dial(route: Route, host: str, port: int, delay_s: float = 0.0) -> DirectDial | ThreadDial:
     """Begin to connect to a server along the route. Closing the dial also closes the socket that it has returned."""
-    return DirectDial(*route.destination(host, port)) if route.tunnel is None else TunnelDial(route, host, port)
+    if route.tunnel is None and not delay_s:
+        return DirectDial(*route.destination(host, port))
+    return ThreadDial(route, host, port, delay_s)
 
 
 def route_hint(route: Route, host: str, port: int) -> str:

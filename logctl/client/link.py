@@ -36,7 +36,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl import __version__
 from logctl.client.call import Call, Traffic
 from logctl.client.cluster_identity import ExpectedCluster, OtherCluster, is_safe_on_any_cluster, needs_check
-from logctl.client.dial import AdvertisedUnreachable, DialFailed, DirectDial, TunnelDial, dial, reason_of, route_hint
+from logctl.client.dial import AdvertisedUnreachable, DialFailed, DirectDial, ThreadDial, dial, reason_of, route_hint
 from logctl.client.metadata_request import metadata_request
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
@@ -52,6 +52,7 @@ if TYPE_CHECKING:
 _FIRST_THAT_LEAVES_THE_WAIT_TO_CLIENTS: Final = 2
 """Version of ApiVersions, raised with all others by KIP-219."""
 _NO_ANSWER: Final = "no answer to the connection attempt"
+_LOGIN_PAUSE_S: Final = 1.0
 _RENEW_AFTER: Final = 0.85
 """The share of a login's lifetime after which it is renewed."""
 
@@ -112,7 +113,9 @@ class Link:
         self._given_up = False
         self._answered = 0
         self._refused_keys = 0
-        self._dial: DirectDial | TunnelDial | None = None
+        self._login_limit = ""
+        """The message of a rate limit that has refused the login."""
+        self._dial: DirectDial | ThreadDial | None = None
         self._channel: Channel | None = None
         self._queue: deque[Call[Message]] = deque()
         self._conversation = ClientConversation(client_id, software=("logctl", __version__), peer=str(address))
@@ -187,10 +190,10 @@ class Link:
             self._awaiting_since_s = before._awaiting_since_s
         self._throttled_until_s = before._throttled_until_s
 
-    def open(self) -> None:
+    def open(self, delay_s: float = 0.0) -> None:
         """Begin to connect. Name resolution is the one step that blocks."""
         self.state = State.CONNECTING
-        self._dial = dial(self._access.route, *self.address)
+        self._dial = dial(self._access.route, *self.address, delay_s)
         self._finish_connecting()
 
     def fileno(self) -> int:
@@ -248,7 +251,7 @@ class Link:
         for call in self._waiting():
             if call.sent:
                 call.error = DeadlineExceeded(f"{silence}: the {call.name} request was sent and not answered {limit}")
-            elif self.state is State.CONNECTING:
+            elif self.state is State.CONNECTING and not self._login_limit:
                 call.error = self._not_connected(f"{_NO_ANSWER} {limit}")
             else:
                 call.error = Unreachable(self.explain_silence(limit))
@@ -257,6 +260,8 @@ class Link:
     def explain_silence(self, limit: str = "") -> str:
         """What the broker did not do before the deadline, from the state of the connection. `limit`: 'within 10 s'."""
         when = f" {limit}" if limit else ""
+        if self._login_limit and self.is_opening:
+            return f"{self._login_limit}; no login was accepted{when}"
         if self.state is State.CONNECTING:
             return self._not_connected(f"{_NO_ANSWER}{when}").message
         if self.state is State.SECURING:
@@ -362,9 +367,15 @@ class Link:
             self._close(call.error)
 
     def _login_answered(self, call: Call[Message]) -> None:
+        from logctl.security.sasl.exchange import LoginThrottled
+
         assert self._login is not None
         try:
             following = self._login.proceed(call.response)
+        except LoginThrottled as error:
+            self._login_limit = error.message
+            self._reconnect(_LOGIN_PAUSE_S)
+            return
         except LogctlError as error:
             self._close(error)
             return
@@ -482,14 +493,18 @@ class Link:
         if self.state not in (State.SECURING, State.NEGOTIATING) or self._refused_keys + 1 >= self._access.key_count:
             self._close(failure)
             return
-        assert self._channel is not None
         self._refused_keys += 1
+        self._reconnect()
+
+    def _reconnect(self, delay_s: float = 0.0) -> None:
+        """Replace a connection on which no call is pending."""
+        assert self._channel is not None
         self._channel.close()
         self._channel = None
         self._conversation.pending.clear()
         self._outgoing.clear()
         self._written_bytes = self._queued_bytes = 0
-        self.open()
+        self.open(delay_s)
 
     def _close(self, failure: LogctlError) -> None:
         if self.state is State.CLOSED:

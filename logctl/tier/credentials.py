@@ -6,14 +6,18 @@ unless `remote.log.storage.instance.metadata` allows that service.
 
 from __future__ import annotations
 
+import json
 import os
 import threading
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from logctl.common.errors import UsageError
 from logctl.common.extras import require_packages
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.text import read_text
 from logctl.security import secret_sources
 from logctl.security.aws_chain import find_credentials
 from logctl.tier import names
@@ -27,6 +31,7 @@ _GOOGLE_VARIABLES: Final = {
     "GOOGLE_SERVICE_ACCOUNT": "service_account",
     "GOOGLE_APPLICATION_CREDENTIALS": "application_credentials",
 }
+_GOOGLE_FEDERATION: Final = ("external_account", "external_account_authorized_user", "impersonated_service_account")
 _GOOGLE_LOGIN: Final = "~/.config/gcloud/application_default_credentials.json"
 _AZURE_VARIABLES: Final = {
     "access_key": ("AZURE_STORAGE_ACCOUNT_KEY",),
@@ -74,6 +79,18 @@ class StoreCredentials:
         return {"credential_provider": chain, "region": region or chain.region}
 
     def for_gcs(self) -> dict[str, Any]:
+        arguments = self._google_arguments()
+        for name, value in arguments.items():
+            with suppress(UsageError, ValueError, AttributeError):  # obstore reports these faults
+                text = value if name == "service_account_key" else read_text(value, name, max_bytes=SETTINGS_MAX_BYTES)
+                if (kind := json.loads(text).get("type")) in _GOOGLE_FEDERATION:
+                    raise StoreFault(
+                        f"Google Cloud credentials of type {kind} are not supported",
+                        f"Use the key of a service account, or on Google Cloud set {names.INSTANCE_METADATA}=true",
+                    )
+        return arguments
+
+    def _google_arguments(self) -> dict[str, Any]:
         if self.secrets:
             return {"service_account_key": self.secrets[names.GCS_CREDENTIALS]}
         for variable, argument in _GOOGLE_VARIABLES.items():

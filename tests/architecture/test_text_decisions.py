@@ -19,6 +19,7 @@ FOREIGN_TEXT = {
     "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
     "admin/contexts/ssh/connection.py:_unreachable": "paramiko",
     "security/proxy_tunnel.py:connect": "python-socks",
+    "security/sasl/exchange.py:_refused": "Amazon MSK",
     "cli/misuse.py:corrected": "Click",
     "cli/service/background.py:_wait_until_ready": "a JVM's log",
     "client/routing.py:refusal": "a broker",

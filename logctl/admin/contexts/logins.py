@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 _JAAS: Final = "sasl.jaas.config"
 TOKEN_COMMAND: Final = "logctl.oauth.token.command"
+_IAM_HANDLER: Final = ".IAMOAuthBearerLoginCallbackHandler"
 _JAAS_FILE: Final = re.compile(r"(?<!\S)-Djava\.security\.auth\.login\.config==?(?:file:)?(\S+)")
 _CREDENTIALS: Final = (
     "sasl.username", "sasl.kerberos.principal", "sasl.kerberos.keytab", "aws.profile", TOKEN_COMMAND,
@@ -112,8 +113,11 @@ def _kerberos(given: LoginProperties) -> SaslLogin:
 
 
 def _oauth(given: LoginProperties) -> SaslLogin:
-    from logctl.security.sasl.oauth import OAuthLogin
+    from logctl.security.sasl.oauth import ENDPOINT, OAuthLogin
 
+    handlers = (given.text(f"sasl.{side}.callback.handler.class") for side in ("login", "client"))
+    if not given.values.latest(ENDPOINT, TOKEN_COMMAND) and any(name.endswith(_IAM_HANDLER) for name in handlers):
+        return _msk_iam(given)
     pairs = (pair.partition("=") for pair in given.text("sasl.oauthbearer.extensions").split(",") if pair.strip())
     extensions = {name.strip(): value.strip() for name, _, value in pairs}
     return OAuthLogin(_token_source(given), jaas.with_prefix(given.options, "extension_") | extensions)
@@ -156,14 +160,14 @@ def _endpoint_truststore(given: LoginProperties) -> Store | None:
 
 
 def _msk_iam(given: LoginProperties) -> SaslLogin:
-    from logctl.security.sasl.msk_iam import MskIamLogin
+    from logctl.security.sasl.msk_iam import MskIamLogin, MskOAuthLogin
 
     if "awsRoleArn" in given.options:
         raise UsageError(
             f"{_JAAS}: awsRoleArn is not supported",
             "set aws.profile to an AWS profile whose role_arn is the IAM role to assume",
         )
-    return MskIamLogin(
+    return (MskOAuthLogin if given.mechanism == "OAUTHBEARER" else MskIamLogin)(
         given.text("aws.profile", "awsProfileName"),
         given.text("aws.region"),
         instance_metadata=given.text("aws.instance.metadata").lower() == "true",

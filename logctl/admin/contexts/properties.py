@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
 PROTOCOLS: Final = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 _OF_FILES: Final = (".location", ".keytab")
+_JAAS_WITHOUT_SECRET: Final = re.compile(r'[\w.]+LoginModule\s+required(?:\s+awsProfileName="?[\w.-]+"?)?\s*;')
 _FILE_IN_JAAS: Final = re.compile(r"""(?<=[="'])file:[^"';]+""")
 
 
@@ -164,6 +165,8 @@ def _guess(name: str) -> str:
 
 def holds_secret(name: str, value: str) -> bool:
     """Is this a secret itself, and not a note of where it is?"""
+    if name == "sasl.jaas.config" and _JAAS_WITHOUT_SECRET.fullmatch(value.strip()):
+        return False
     return is_secret(name) and bool(value) and not is_reference(value)
 
 

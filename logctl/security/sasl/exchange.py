@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from logctl.common.errors import AccessDenied, LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
 from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
@@ -21,6 +21,10 @@ from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
     from logctl.security.sasl.client import Dialogue, SaslLogin
+
+
+class LoginThrottled(Unreachable):
+    """The broker limits the rate of new connections, and may accept the same login later."""
 
 
 class SaslExchange:
@@ -80,6 +84,8 @@ class SaslExchange:
     def _refused(self, response: Any) -> LogctlError:
         info = errors.describe(response.error_code)
         said = getattr(response, "error_message", None) or info.meaning
+        if "Too many connects" in said:  # Amazon MSK has no error code for this
+            return LoginThrottled(f"{self._peer}: the broker limits the rate of new connections: {said}")
         return _named(
             AccessDenied(
                 f"{self._peer}: {self._login.user!r} could not log in with {self._login.mechanism}: {said}",

@@ -5,6 +5,7 @@ botocore finds the credentials as the AWS command line does, and signs.
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import re
@@ -15,6 +16,7 @@ from logctl.common.errors import AccessDenied, UsageError
 from logctl.common.extras import install_command
 from logctl.security.aws_chain import find_credentials
 from logctl.security.sasl.client import SingleMessage
+from logctl.security.sasl.oauth import bearer_dialogue
 
 try:
     from botocore.auth import SigV4QueryAuth
@@ -29,6 +31,7 @@ except ImportError:
 
 _REGION_IN_HOST: Final = re.compile(r"\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$")
 _SIGNATURE_LIFETIME_S: Final = 300
+_TOKEN_LIFETIME_S: Final = 900
 
 
 class MskIamLogin:
@@ -36,6 +39,7 @@ class MskIamLogin:
     asked."""
 
     mechanism = "AWS_MSK_IAM"
+    is_iam = True
     refusal_hint = "the IAM policy must allow kafka-cluster:Connect on this cluster"
 
     def __init__(self, profile: str, region: str, *, instance_metadata: bool) -> None:
@@ -45,16 +49,22 @@ class MskIamLogin:
         self._session = Session(profile=profile or None)
 
     def dialogue(self, host: str) -> SingleMessage:
+        signed = {name.lower(): value for name, value in parse_qsl(urlsplit(self._signed_url(host)).query)}
+        message = {"version": "2020_10_22", "host": host, "user-agent": "logctl", **signed}
+        return SingleMessage(json.dumps(message).encode())
+
+    def _signed_url(self, host: str, *, is_regional: bool = False) -> str:
+        """Presign the request to connect, for the broker's own name or for the endpoint of its region."""
         try:
-            signer = SigV4QueryAuth(self._credentials(), "kafka-cluster", self._region_of(host), _SIGNATURE_LIFETIME_S)
+            credentials, region = self._credentials(), self._region_of(host)
         except (BotoCoreError, ClientError) as error:
             hint = "check your AWS login with `aws sts get-caller-identity`"
             raise AccessDenied(f"no AWS credentials could be loaded: {error}", hint) from None
-        request = AWSRequest("GET", f"https://{host}/", params={"Action": "kafka-cluster:Connect"})
-        signer.add_auth(request)
-        signed = {name.lower(): value for name, value in parse_qsl(urlsplit(request.url).query)}
-        message = {"version": "2020_10_22", "host": host, "user-agent": "logctl", **signed}
-        return SingleMessage(json.dumps(message).encode())
+        server = f"kafka.{region}.amazonaws.com" if is_regional else host
+        request = AWSRequest("GET", f"https://{server}/", params={"Action": "kafka-cluster:Connect"})
+        lifetime_s = _TOKEN_LIFETIME_S if is_regional else _SIGNATURE_LIFETIME_S
+        SigV4QueryAuth(credentials, "kafka-cluster", region, lifetime_s).add_auth(request)
+        return str(request.url)
 
     def _credentials(self) -> Any:
         found = find_credentials(self._session, instance_metadata=self._instance_metadata)
@@ -74,3 +84,13 @@ class MskIamLogin:
                 f"the AWS region of {host} is not known", "set the client property aws.region, or export AWS_REGION"
             )
         return str(region)
+
+
+class MskOAuthLogin(MskIamLogin):
+    """The IAM login over OAUTHBEARER, whose token is the presigned URL."""
+
+    mechanism = "OAUTHBEARER"
+
+    def dialogue(self, host: str) -> SingleMessage:
+        url = f"{self._signed_url(host, is_regional=True)}&User-Agent=logctl"
+        return bearer_dialogue(base64.urlsafe_b64encode(url.encode()).decode().rstrip("="), {})

@@ -61,8 +61,7 @@ class OAuthLogin:
         with self._lock:
             if time.time() >= self._kept_until_s or time.monotonic() >= self._kept_until_monotonic_s:
                 self._renew()
-            pairs = {"auth": f"Bearer {self._token.reveal()}", **self._extensions}
-        return OAuthDialogue("\1".join(["n,,", *map("=".join, pairs.items()), "\1"]).encode())
+            return bearer_dialogue(self._token.reveal(), self._extensions)
 
     def _renew(self) -> None:
         token = self._source().strip()
@@ -84,6 +83,12 @@ class OAuthDialogue(SingleMessage):
     def respond(self, token: bytes) -> bytes | None:
         """A challenge is a refusal, which the server makes final once it is acknowledged."""
         return b"\1" if token else None
+
+
+def bearer_dialogue(token: str, extensions: Mapping[str, str]) -> OAuthDialogue:
+    """Return the dialogue that presents a token."""
+    pairs = {"auth": f"Bearer {token}", **extensions}
+    return OAuthDialogue("\1".join(["n,,", *map("=".join, pairs.items()), "\1"]).encode())
 
 
 def _unverified_claims(token: str) -> dict[str, Any]:

@@ -1,5 +1,6 @@
 """AWS_MSK_IAM: the signature, and where credentials come from. The instance metadata service is a mock on loopback."""
 
+import base64
 import json
 import os
 from datetime import datetime
@@ -7,9 +8,16 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from threading import Thread
 
 import pytest
+from support.fakes.scripted import ScriptedBroker
 
 from logctl.admin.contexts.properties import parse_properties
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied
+from logctl.wire import errors
+from logctl.wire.messages.sasl_authenticate import SaslAuthenticateResponse
+from logctl.wire.messages.sasl_handshake import SaslHandshakeResponse
 
 BROKER = "boot-abc.c1.kafka-serverless.eu-west-1.amazonaws.com"
 ROLE = {"AccessKeyId": "OF_ROLE", "SecretAccessKey": "x", "Token": "a+b/c=", "Expiration": "2100-01-01T00:00:00Z"}
@@ -82,3 +90,36 @@ def test_the_region_is_taken_from_either_variable(monkeypatch, variable):
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "SECRET_KEY")
     monkeypatch.setenv(variable, "eu-north-1")
     assert "/eu-north-1/" in message("localhost")["x-amz-credential"]
+
+
+def test_the_file_for_iam_over_oauthbearer_gives_the_token_of_the_signer_of_aws(monkeypatch, tmp_path):
+    """The signature is what aws-msk-iam-sasl-signer-python computes for these keys and this time."""
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "ACCESS_KEY")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "SECRET_KEY")
+    monkeypatch.setattr("botocore.auth.get_current_datetime", lambda: datetime(2021, 10, 14, 13, 5))
+    file = tmp_path / "client.properties"
+    file.write_text(
+        "security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n"
+        "sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;\n"
+        "sasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler\n"
+    )
+    file.chmod(0o644)
+    settings = resolve_connection(ClusterTarget(BROKER, command_config=str(file)))
+    token = settings.access.login.dialogue(BROKER).first().removeprefix(b"n,,\1auth=Bearer ").rstrip(b"\1")
+    url = base64.urlsafe_b64decode(token + b"==").decode()
+    assert url.startswith("https://kafka.eu-west-1.amazonaws.com/?Action=kafka-cluster%3AConnect&")
+    assert "Signature=c8e4b3419ae6070b7fcc9c59ed57ae60bccb14caecc82f86571a727ae4681263&" in url
+    assert not settings.warnings
+
+
+def test_a_limit_on_new_connections_is_waited_out(monkeypatch):
+    monkeypatch.setattr("logctl.client.link._LOGIN_PAUSE_S", 0.001)
+    refusal = SaslAuthenticateResponse(errors.SASL_AUTHENTICATION_FAILED, "[4f1c]: Too many connects")
+    answers = [SaslAuthenticateResponse(), refusal, refusal]
+    properties = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=AWS_MSK_IAM", "aws.region=eu-west-1"]
+    access = parse_properties([*properties, "aws.instance.metadata=true"]).access()
+    with ScriptedBroker() as broker, Client(parse_addresses(broker.bootstrap), access=access) as client:
+        broker.answer("SaslHandshake", lambda request, version: SaslHandshakeResponse())
+        broker.answer("SaslAuthenticate", lambda request, version: answers.pop())
+        assert str(client.entrance(Deadline(30))) == broker.bootstrap
+    assert not answers
