@@ -165,7 +165,8 @@ class Revoke(NamedTuple):
         pattern_type = "prefixed" if wanted.pattern_type == "prefixed" else "literal"
         wider = Filter(resources=wanted.resources, pattern_type="match", permission=permission)
         applying = [*filter(wider.matches, rules)]
-        resources = {(kind, name, pattern_type) for kind, name in wanted.resources if name is not None}
+        # `acl list` shows the prefix pay as pay*
+        resources = {(kind, name.removesuffix("*") or name, pattern_type) for kind, name in wanted.resources if name}
         if not wanted.resources:
             resources = {
                 (rule.resource_type, rule.resource_name, rule.pattern_type)
@@ -195,7 +196,11 @@ def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:
     if starred := sorted(prefixes.intersection(wanted.resources)):
         shown = starred[0][1]
         return f"{sentence} (select {shown} by the name {shown[:-1]} with --pattern prefixed)"
-    suggestion = or_near(sentence, wanted.principals, {rule.principal for rule in rules})
+    any_name = tuple((kind, None) for kind, name in wanted.resources if name == "*")
+    wider = wanted._replace(resources=any_name, pattern_type="any")
+    if any_name and (named := [*filter(wider.matches, rules)]):
+        return f"{sentence} ('*' selects only the ACLs of that name, and not: {listed(named)})"
+    suggestion = or_near(sentence, wanted.principals, {rule.principal for rule in rules} - {ANYONE})
     if suggestion != sentence:
         return suggestion
     names = [name for _, name in wanted.resources if name is not None]
@@ -253,7 +258,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo(
-        "acl.grant", f"add {_count(rules)} again", RulesArguments({**arguments, "restores": True}), _risk(rules)
+        "acl.grant", f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}), _risk(rules)
     )
     step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
     return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), cluster_id=cluster_id, wants=_looks(rules))
@@ -262,7 +267,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
 def granting(rules: Sequence[Rule]) -> Step:
     """Return the step that adds these rules. A deny rule removes access, an allow rule does not."""
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
-    undo = Undo("acl.revoke", f"remove {_count(rules)} again", arguments, Risk.DISRUPTIVE)
+    undo = Undo("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE)
     return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules), _resources(rules), undo)
 
 

@@ -130,7 +130,8 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
             ]
     if "compact" in after.policy - before.policy:
         found.append(
-            f"compaction keeps only the latest record of each key of {entity}, and permanently deletes the rest"
+            f"compaction keeps only the latest record of each key of {entity}, and permanently deletes the rest, "
+            "including all records without a key"
         )
     if before.is_tiered and not after.is_tiered:
         found.append(

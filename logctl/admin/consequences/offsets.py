@@ -12,10 +12,9 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
-from logctl.admin.groups.lag.probes import ClusterProbes
-from logctl.admin.groups.lag.verdict import patience_for
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
+from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.group_kinds import SHARE
@@ -89,18 +88,16 @@ def of_new_offsets(
 
 def _still_committing(session: Session, groups: Collection[str]) -> Iterator[Consequence]:
     """Yield a warning for each of these groups without members in whose name a consumer keeps committing."""
-    commits = ClusterProbes(session.cluster, session.deadline).recent_commits(groups) if groups else {}
-    for group, recent in commits.items():
+    for group, recent in still_committing(session, groups).items():
         silent_ms = max(0, now_ms() - recent.silent_since_ms)
-        if recent.is_self_assigned and silent_ms < patience_for(recent.interval_s or 0.0) * 1000:
-            yield warning(
-                "still-committing",
-                f"group {group} has no members, but a client has kept committing, last {duration_text(silent_ms)} ago: "
-                "its next commit overwrites this change, so stop that client first",
-                group=group,
-                last_commit_ms=recent.silent_since_ms,
-                interval_s=recent.interval_s or 0.0,
-            )
+        yield warning(
+            "still-committing",
+            f"group {group} has no members, but a client has kept committing, last {duration_text(silent_ms)} ago: "
+            "its next commit overwrites this change, so stop that client first",
+            group=group,
+            last_commit_ms=recent.silent_since_ms,
+            interval_s=recent.interval_s or 0.0,
+        )
 
 
 def _logs(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Logs, set[TopicPartition]]:

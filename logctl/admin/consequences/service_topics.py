@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from shlex import quote
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import service_topics
@@ -28,11 +30,19 @@ def of_service_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 def of_application_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
-    """Yield a warning for each internal topic of a Kafka Streams application that is trimmed or gets partitions. A
-    deletion names the application in `of_deleted_topics`."""
+    """Yield a warning for each topic of a Kafka Streams application that gets partitions, and for each changelog that
+    may lose records. A deletion names the application in `of_deleted_topics`."""
     grown = {step.arguments["name"] for step in plan.steps if step.action == "topic.add_partitions"}
-    trimmed = {topic for step in plan.steps if step.action == "log.trim" for topic, *_ in step.arguments["cuts"]}
-    for topic, owner in sorted(application_topics(session.cluster, grown | trimmed, session.deadline).items()):
+    cut = {topic for step in plan.steps if step.action == "log.trim" for topic, *_ in step.arguments["cuts"]}
+    if plan.risk >= Risk.DESTRUCTIVE:
+        cut |= {
+            resource.name
+            for resource, before, after in plan.changes
+            if resource.kind == "topic" and before is not None and after is not None
+            if any(name.startswith(("retention.", _POLICY)) for name in after.get("configs") or {})
+        }
+    internal = application_topics(session.cluster, grown | cut, session.deadline)
+    for topic, owner in sorted(internal.items()):
         if topic in grown or owner.role == CHANGELOG:
             harm = (
                 "needs the partition count of its topology"
@@ -41,6 +51,29 @@ def of_application_topics(plan: Plan, session: Session) -> Iterator[Consequence]
             )
             message = f"topic {topic} {owner.text}; the application {harm}"
             yield warning("application-state", message, topic=topic, application=owner.application)
+    yield from _of_grown_inputs(grown - internal.keys(), session)
+
+
+def _of_grown_inputs(topics: set[str], session: Session) -> Iterator[Consequence]:
+    """Yield a warning for each reader with internal topics, whose partition counts follow those of its input."""
+    positions = GroupPositions(session, topics)
+    readers = sorted((group, topic) for topic in topics for group in positions.of_topic(topic))
+    if not readers:
+        return
+    prefixes = tuple(f"{group}-" for group, _ in readers)
+    every = (topic.name for topic in session.cluster.refresh(session.deadline, None).topics)
+    internal = application_topics(
+        session.cluster, [name for name in every if name.startswith(prefixes)], session.deadline
+    )
+    applications = {owner.application for owner in internal.values()}
+    for group, topic in readers:
+        if group in applications:
+            message = (
+                f"the Kafka Streams application {group} reads topic {topic}, and will fail at its next rebalance if "
+                "its internal topics have the old partition count"
+            )
+            advice = f"stop the application first, and afterwards rebuild its state: logctl stream reset {quote(group)}"
+            yield warning("application-state", message, advice, topic=topic, application=group)
 
 
 def _harms(plan: Plan) -> Iterator[tuple[str, str]]:

@@ -152,6 +152,11 @@ def of_batch_limit(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield warning(
                 "batches-refused", message, advice, topic=topic, batch_bytes=batch_bytes, limit_bytes=limits[topic]
             )
+        elif batch_bytes:
+            message = (
+                f"the newest batches of topic {topic} have up to {size_text(batch_bytes)}; older ones were not read"
+            )
+            yield note("batches-fit", message, topic=topic, batch_bytes=batch_bytes)
     if unread := sorted(limits.keys() - largest.keys()):
         yield unknown(f"the recent batches of {listed(unread)} were not read, and may exceed the limit", topics=unread)
 

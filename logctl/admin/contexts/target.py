@@ -216,6 +216,10 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     named = target.bootstrap
     if not named and context is not None and not _address_in(flags):
         named = context.bootstrap_servers
+    elif context is not None and named and named == os.environ.get(BOOTSTRAP_VARIABLE):
+        own = parse_addresses(context.bootstrap_servers or named)
+        if set(own).isdisjoint(parse_addresses(named)):
+            warnings.append(f"{BOOTSTRAP_VARIABLE}={named} replaces the address of context {context.name}")
     known = properties.assemble([*given, *file, *flags], ask, [*more_warnings, *warnings], named or "")
     addresses = parse_addresses(known.bootstrap_servers) if known.bootstrap_servers else []
     is_listed = context is not None and bool(context.nodes) and not (target.bootstrap or _address_in(flags))

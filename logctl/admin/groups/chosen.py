@@ -7,6 +7,7 @@ from typing import NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
+from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
@@ -64,7 +65,10 @@ class DeleteChosen(NamedTuple):
         if self.idle_s is not None:
             return self._of_idle(session, self.idle_s)
         names = self.chosen.find(session, if_exists=self.if_exists)
-        return DeleteGroups(names, self.if_exists, skip_live=self.chosen.every).resolve(session)
+        running = still_committing(session, names) if self.chosen.every else {}
+        kept = (f"groups in which a client still commits are not deleted: {listed(running)}",) if running else ()
+        names = tuple(name for name in names if name not in running)
+        return DeleteGroups(names, self.if_exists, skip_live=self.chosen.every, warnings=kept).resolve(session)
 
     def _of_idle(self, session: Session, idle_s: float) -> DeleteGroups:
         from logctl.admin.groups.idle_groups import idle_groups

@@ -283,9 +283,11 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str
             f"partitions can only be added, so declare {have} or more, or make a new topic"
         )
     if wanted.replication_factor is not None and topic.unequal_replicas:
+        safest = max(wanted.replication_factor, topic.most_replicas)
         yield (
             f"{where}: {topic.unequal_replicas}, and the file declares {wanted.replication_factor}: run "
-            f"`logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first"
+            f"`logctl topic alter {topic.name} --replication-factor {safest}` first"
+            + (f", and declare {safest}" if safest != wanted.replication_factor else "")
         )
     elif wanted.replication_factor is not None and wanted.replication_factor != factor:
         yield (

@@ -13,6 +13,7 @@ from logctl.common.errors import LogctlError
 
 _PARTITIONS: Final = 10
 _OFFSETS: Final = 1000
+_WINDOWS: Final = 8
 _TIMEOUT_S: Final = 5.0
 _SEARCH_TIMEOUT_S: Final = 10.0
 _REMEMBERED_KEYS: Final = 1_000_000
@@ -30,15 +31,15 @@ class KeySample(NamedTuple):
 def sample_keys(
     cluster: Cluster, topic: str, partitions: Sequence[int], *, with_oldest: bool = False
 ) -> KeySample | None:
-    """Read the ends of the first few partitions, for a limited time. None if the records cannot be read."""
+    """Read the newest records of the first few partitions, and with `with_oldest` some from all of their length, for a
+    limited time. None if the records cannot be read."""
     deadline = Deadline(_TIMEOUT_S)
     try:
         held = ranges(cluster, [(topic, number) for number in partitions[:_PARTITIONS]], True, deadline)
         tails, rests = _split(held)
-        heads = {place: Range(first, min(end, first + _OFFSETS)) for place, (first, end) in rests.items()}
         sampled = [
             (place, key)
-            for spans in (tails, heads if with_oldest else {})
+            for spans in (tails, *_spread(rests if with_oldest else {}))
             for place, keys, _ in _key_hashes(cluster, spans, deadline)
             for key in keys
         ]
@@ -46,6 +47,19 @@ def sample_keys(
         return None
     keyed = [entry for entry in sampled if entry[1] is not None]
     return KeySample(len(keyed), len(keyed) - len(set(keyed)), len(sampled) - len(keyed))
+
+
+def _spread(held: Mapping[TopicPartition, Range]) -> list[dict[TopicPartition, Range]]:
+    """Return rounds of short ranges at equal distances in each partition. A short partition is read whole."""
+    rounds: list[dict[TopicPartition, Range]] = [{} for _ in range(_WINDOWS)]
+    for place, (first, end) in held.items():
+        if end - first <= _OFFSETS:
+            rounds[0][place] = Range(first, end)
+            continue
+        for number, spans in enumerate(rounds):
+            start = first + (end - first) * number // _WINDOWS
+            spans[place] = Range(start, start + _OFFSETS // _WINDOWS)
+    return [spans for spans in rounds if spans]
 
 
 class KeySearch(NamedTuple):

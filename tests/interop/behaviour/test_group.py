@@ -502,6 +502,8 @@ def test_a_reset_that_a_running_job_overwrites_is_incomplete(logctl: Logctl, gro
         thread = threading.Thread(target=commit, args=(10_000,))
         thread.start()
         try:
+            deletions = logctl("group", "delete", "--all-groups", "--dry-run", "-o", "json").json["changes"]
+            assert group.name not in [change["name"] for change in deletions]
             reset = logctl("group", "reset", group.name, "--all-topics", "--to-earliest", "-y", "-o", "json", code=4)
         finally:
             stopped.set()

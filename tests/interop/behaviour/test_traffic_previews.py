@@ -85,3 +85,25 @@ def test_a_deletion_names_the_writer_and_the_topic_that_it_brings_back(logctl, f
     result = logctl("topic", "delete", name, "-y", "-o", "json").json
     assert [entry["kind"] for entry in result["consequences"]] == ["topic-written"]
     assert [entry["kind"] for entry in result["remaining"]] == ["topic-recreated"]
+
+
+def test_records_without_a_key_are_found_in_the_middle_of_a_partition(logctl, fresh, cluster):
+    name = fresh("mixed")
+    logctl("topic", "create", name, "--partitions", "1")
+    write(cluster, name, ["a"] * 1500 + [None] * 1000 + ["a"] * 1500)
+    assert "keyless-records" in consequences(logctl, "config", "set", "--topic", name, "cleanup.policy=compact")
+
+
+def test_a_streams_application_is_named_when_its_input_grows_or_its_changelog_expires(logctl, fresh, cluster):
+    source, application = fresh("input"), fresh("app")
+    changelog = f"{application}-KSTREAM-AGGREGATE-STATE-STORE-0000000002-changelog"
+    logctl("topic", "create", source, "--partitions", "1")
+    logctl("group", "reset", application, "--topic", source, "--to-earliest", "-y")
+    growth = "topic", "alter", source, "--partitions", "2"
+    assert "application-state" not in consequences(logctl, *growth)
+    logctl(
+        "topic", "create", changelog, "--config=cleanup.policy=compact", "--config=message.timestamp.type=CreateTime"
+    )
+    for change in (growth, ("config", "set", "--topic", changelog, "cleanup.policy=delete")):
+        assert consequences(logctl, *change)["application-state"]["fields"]["application"] == application
+    logctl("topic", "delete", changelog, "-y")

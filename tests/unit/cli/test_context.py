@@ -259,3 +259,9 @@ def test_replacing_a_context_names_the_protections_that_it_loses(run: Run) -> No
     _, said = run("context", "add", "prod", "-b", "b:1", "--replace")
     assert "MkU3OEVBNTcwNTJENDM2Qg" in said
     assert "--guard read-only" in said
+
+
+def test_a_variable_that_replaces_the_address_of_a_context_is_named(run, cluster, monkeypatch) -> None:
+    keep(Context("a", "elsewhere:1"))
+    monkeypatch.setenv("LOGCTL_BOOTSTRAP_SERVER", cluster.bootstrap)
+    assert "replaces the address of context a" in run("topic", "list", "-C", "a")[1]

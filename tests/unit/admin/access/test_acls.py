@@ -302,3 +302,14 @@ def test_each_rule_has_an_outcome_of_its_own() -> None:
         str(kept): "CLUSTER_AUTHORIZATION_FAILED",
         str(removed): "INVALID_REQUEST",
     }
+
+
+def test_a_star_in_a_revocation_leads_to_the_prefix_that_stays() -> None:
+    prefix = rule()._replace(resource_name="pay", pattern_type="prefixed")
+    [requested] = Revoke(Filter(resources=(("topic", "pay*"),))).plan(seen(prefix)).aims["acl"]["revoke"]
+    assert requested["resource_name"] == "pay"
+    assert str(prefix) in Revoke(Filter(resources=(("topic", "*"),))).plan(seen(prefix)).notes[0]
+
+
+def test_everyone_is_not_suggested_for_a_user_without_acls() -> None:
+    assert Revoke(Filter(("User:bob",))).plan(seen(rule("User:*"))).notes == ("no ACL matches",)

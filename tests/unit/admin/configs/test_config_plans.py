@@ -313,7 +313,10 @@ def of_orders(**values: str) -> Snapshot:
 
 
 LOWER = "a lower retention.ms permanently deletes records of topic orders beyond the new limit"
-COMPACTION = "compaction keeps only the latest record of each key of topic orders, and permanently deletes the rest"
+COMPACTION = (
+    "compaction keeps only the latest record of each key of topic orders, and permanently deletes the rest, "
+    "including all records without a key"
+)
 
 
 @pytest.mark.parametrize(
