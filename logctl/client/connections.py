@@ -102,6 +102,11 @@ class Client:
         return f"User:{login.user}" if isinstance(login, Login) and not login.is_token else None
 
     @property
+    def uses_iam(self) -> bool:
+        """Whether the login is an identity of AWS IAM."""
+        return getattr(self._access.login, "is_iam", False)
+
+    @property
     def is_anonymous(self) -> bool:
         """Whether brokers see User:ANONYMOUS: the client has neither a login nor a certificate."""
         tls = self._access.tls

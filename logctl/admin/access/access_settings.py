@@ -13,27 +13,45 @@ if TYPE_CHECKING:
 
 SUPER_USERS: Final = "super.users"
 ALLOW_WITHOUT_ACL: Final = "allow.everyone.if.no.acl.found"
+_AUTHORIZER: Final = "authorizer.class.name"
+_APACHE_PACKAGES: Final = ("org.apache.kafka.", "kafka.security.")
 
 
 class AuthorizerSettings(NamedTuple):
     """What counts besides ACLs; None where it is not known. `parses_hosts`: the brokers match ranges, and do not
-    compare the host of an ACL as text."""
+    compare the host of an ACL as text. `doubt`: why the ACLs may not decide about access, if the authorizer is not
+    Apache Kafka's."""
 
     super_users: frozenset[str] | None = frozenset()
     allow_without_acl: bool | None = False
     parses_hosts: bool | None = True
+    doubt: str = ""
 
 
 def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
     """Return the authorizer's settings on one of the brokers, as far as it shows them."""
-    settings = _broker_settings(cluster, deadline, [SUPER_USERS, ALLOW_WITHOUT_ACL])
+    settings = _broker_settings(cluster, deadline, [SUPER_USERS, ALLOW_WITHOUT_ACL, _AUTHORIZER])
+    doubt = _doubt(cluster, (settings or {}).get(_AUTHORIZER), deadline)
     if settings is None:
-        return AuthorizerSettings(None, None)
+        return AuthorizerSettings(None, None, doubt=doubt)
     users, default = settings.get(SUPER_USERS, ""), settings.get(ALLOW_WITHOUT_ACL, "false")
     return AuthorizerSettings(
         None if users is None else frozenset(name.strip() for name in users.split(";") if name.strip()),
         None if default is None else default.strip().lower() == "true",
+        doubt=doubt,
     )
+
+
+def _doubt(cluster: Cluster, authorizer: str | None, deadline: Deadline) -> str:
+    from logctl.client.description import Trait, description_of
+
+    description = description_of(cluster, deadline)
+    fact = description.fact(Trait.ACLS_ALONE)
+    if obstacle := fact.obstacle or description.fact(Trait.ACLS).obstacle:
+        return obstacle
+    if fact.is_offered and (not authorizer or "." not in authorizer or authorizer.startswith(_APACHE_PACKAGES)):
+        return ""
+    return "this cluster's authorizer may also decide by roles or super users that no ACL shows"
 
 
 def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None:

@@ -114,6 +114,14 @@ def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSetting
     return answer._replace(reason=f"{answer.reason}; this holds only for deleting the topic: {reason}")
 
 
+def with_doubt(answer: Explanation, doubt: str) -> Explanation:
+    """Return the answer as unknown if there is a `doubt` that the ACLs decide."""
+    if not doubt:
+        return answer
+    reason = f"{doubt}; by the ACLs alone, access is {ANSWERS[answer.allowed]}: {answer.reason}"
+    return answer._replace(allowed=None, reason=reason, changes=() if answer.allowed else answer.changes)
+
+
 def _explain_ranges(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
     """Return the answer with ranges matched as the brokers match them."""
     parsed = _explain_hosts(rules, case, settings)

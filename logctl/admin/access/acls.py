@@ -19,9 +19,19 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.acls import RANGES_SINCE, create_acls, delete_acls, describe_acls, is_range, range_support
+from logctl.client.admin.acls import (
+    RANGES_SINCE,
+    create_acls,
+    delete_acls,
+    describe_acls,
+    is_account_number,
+    is_range,
+    range_support,
+)
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
+from logctl.client.description import VENDOR_HINT, Trait, description_of
+from logctl.client.link import NotOffered
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
@@ -64,7 +74,8 @@ def observe_acls(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Read the states of the ACLs with these names; '*' stands for all ACLs."""
     rules = _all_rules(session.cluster, session.deadline)
     states: dict[str, State] = {str(rule): _state(rule) for rule in rules}
-    states[EVERY.name] = {"rules": [rule._asdict() for rule in rules]}
+    has_numbers = bool(description_of(session.cluster, session.deadline).fact(Trait.PRINCIPAL_NAMES).obstacle)
+    states[EVERY.name] = {"rules": [rule._asdict() for rule in rules], "has_account_numbers": has_numbers}
     if RANGES.name in names:
         states[RANGES.name] = range_support(session.cluster, session.deadline)._asdict()
     return ObservedStates({name: states[name] for name in names if name in states}, {})
@@ -74,6 +85,15 @@ def rules_seen(snapshot: Snapshot) -> list[Rule]:
     """Return all rules of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     return [] if state is None else [rule_from(fields) for fields in state["rules"]]
+
+
+def _refuse_account_numbers(principals: Iterable[str], snapshot: Snapshot) -> None:
+    """Raise UsageError for the number of an account whose ACLs are listed by its name, and so would not be found."""
+    if (snapshot.states.get(EVERY) or {}).get("has_account_numbers"):
+        unlisted = set(principals) - {rule.principal for rule in rules_seen(snapshot)}
+        if numbers := sorted(filter(is_account_number, unlisted)):
+            hint = "give the account's id, such as User:sa-abc123; `logctl acl list` shows the ids"
+            raise UsageError(f"this cluster's ACLs cannot be matched by the account number {numbers[0]}", hint)
 
 
 # -- changing them -----------------------------------------------------------------------------------------------------
@@ -95,6 +115,7 @@ class Grant(NamedTuple):
         return SnapshotRequest(resources=(EVERY, *range_resources(self.rules)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        _refuse_account_numbers((rule.principal for rule in self.rules), snapshot)
         present = set(rules_seen(snapshot))
         wanted = dict.fromkeys(self.rules)
         missing = [rule for rule in wanted if rule not in present]
@@ -148,6 +169,7 @@ class Revoke(NamedTuple):
         return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        _refuse_account_numbers(self.wanted.principals, snapshot)
         rules = rules_seen(snapshot)
         matching = [rule for rule in rules if self.wanted.matches(rule)]
         aims = _aims("revoke", sorted(set(self._requested(rules)).difference(rules)))
@@ -240,6 +262,7 @@ class RevokeRules(NamedTuple):
         return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        _refuse_account_numbers((rule.principal for rule in self.rules), snapshot)
         present = set(rules_seen(snapshot))
         notes = tuple(f"the ACL '{rule}' does not exist" for rule in self.rules if rule not in present)
         going = [rule for rule in self.rules if rule in present]
@@ -313,6 +336,8 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka has no dry run for this request. Ranges are checked again, for a plan that was
     saved."""
+    if obstacle := description_of(session.cluster, session.deadline).fact(Trait.ACLS).obstacle:
+        raise NotOffered(f"cannot add ACLs: {obstacle}", VENDOR_HINT)
     rules = [rule_from(fields) for fields in arguments["rules"]]
     if (
         range_resources(rules)

@@ -1,4 +1,4 @@
-"""Which of the six duties a user can do on a cluster, judged by its APIs and by the rights that its brokers report.
+"""Which of the six duties a user can do on a cluster, judged by its description and by the reported rights.
 
 Nothing is changed or validated. Brokers report the rights on a topic or group that does not exist, so the rights on an
 unused name show whether a right holds for every name.
@@ -10,11 +10,13 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.context_listing import DutyVerdict, TestedDuty
+from logctl.admin.topics.cleaner_settings import trigger_support
 from logctl.admin.wording import counted
 from logctl.client.admin.acls import describe_acls
 from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.admin.groups import list_broker_groups, may_describe
 from logctl.client.deadline import Deadline
+from logctl.client.description import Support, Trait, description_of
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.security.acl import AclOperation
@@ -43,6 +45,12 @@ DUTIES: Final = (
     Duty("compaction", ("DescribeConfigs",), {"topic": ("alter-configs",)}, True),
     Duty("lag", ("OffsetFetch", "ListOffsets"), {"group": ("describe",), "topic": ("describe",)}, True),
 )
+_TRAITS: Final = {
+    "reassignment": (Trait.REASSIGNMENT, Trait.THROTTLES),
+    "quotas": (Trait.QUOTAS, Trait.USER_QUOTAS),
+    "acls": (Trait.ACLS, Trait.ACLS_ALONE),
+}
+"""Duty -> the trait that all of the duty needs, and the trait that a part of it needs."""
 
 
 def tested_duties(cluster: Cluster, unusable: set[int], deadline: Deadline) -> list[TestedDuty]:
@@ -58,6 +66,7 @@ def tested_duties(cluster: Cluster, unusable: set[int], deadline: Deadline) -> l
         if duty.name == "compaction" and cluster.offers("CompactPartitions"):
             duty = duty._replace(operations={"topic": ("alter",)})
         limits = list(missing_rights(duty, rights))
+        limits += _cluster_limits(cluster, duty, sorted(rights["topic"].keys() - {UNUSED_NAME}), deadline)
         if duty.needs_each_broker and unusable:
             limits.append(
                 ("partly" if usable else "no", f"{counted(len(unusable), 'broker')} cannot be used from here")
@@ -86,6 +95,25 @@ def missing_rights(duty: Duty, rights: Rights) -> Iterator[tuple[DutyVerdict, st
                 "the cluster" if kind == "cluster" else f"all but {counted(allowed, kind)}" if allowed else f"{kind}s"
             )
             yield verdict, f"this user lacks {lacking} on {where}"
+
+
+def _cluster_limits(
+    cluster: Cluster, duty: Duty, topics: list[str], deadline: Deadline
+) -> Iterator[tuple[DutyVerdict, str]]:
+    """Yield a verdict and its reason for each fact of the cluster's description that limits the duty."""
+    description = description_of(cluster, deadline)
+    if duty.name in _TRAITS:
+        whole, part = map(description.fact, _TRAITS[duty.name])
+        if not whole.is_offered:
+            yield "no" if whole.obstacle else "unknown", whole.sentence
+        elif part.obstacle:
+            yield "partly", part.obstacle
+    elif duty.name == "compaction" and not cluster.offers("CompactPartitions"):
+        trigger = trigger_support(cluster, topics, deadline)
+        if trigger.obstacle:
+            yield "partly", f"compaction cannot be triggered, because {trigger.obstacle}"
+        elif trigger.support is Support.UNKNOWN:
+            yield "unknown", trigger.sentence
 
 
 def _not_offered(cluster: Cluster, duty: Duty, deadline: Deadline) -> str:

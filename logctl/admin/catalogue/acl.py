@@ -89,7 +89,7 @@ def explain_(session: Session, **wanted: Any) -> View:
     """
     from logctl.admin.access.access_settings import read_settings
     from logctl.admin.access.acl_arguments import operations_of, resources_of
-    from logctl.admin.access.acl_explanations import cases_of, explain
+    from logctl.admin.access.acl_explanations import cases_of, explain, with_doubt
     from logctl.admin.access.acl_rules import Filter
     from logctl.admin.access.acls import list_rules
     from logctl.admin.access.unmatchable import principal_warnings
@@ -104,7 +104,7 @@ def explain_(session: Session, **wanted: Any) -> View:
     settings = read_settings(session.cluster, session.deadline)
     if any(needs_parsing(rule.host) for rule in rules):
         settings = settings._replace(parses_hosts=range_support(session.cluster, session.deadline).matched)
-    items = [explained_item(explain(rules, case, settings)) for case in cases]
+    items = [explained_item(with_doubt(explain(rules, case, settings), settings.doubt)) for case in cases]
     return EXPLAINED.view(items, cluster_id=session.cluster.cluster_id)
 
 

@@ -11,6 +11,7 @@ from logctl.admin.causes.model import Cause, cause, change_remedy
 from logctl.admin.listings.units import size_text
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
+from logctl.client.link import NotOffered
 
 _MIN_GAP_BYTES: Final = 8 << 20
 _MIN_GAP_LEADERS: Final = 4
@@ -27,7 +28,8 @@ def balance_causes(evidence: Evidence, down: set[int], unexplained: Unexplained)
         or view.is_between_waves
         or any(finding.check == "under-replicated" for finding in evidence.findings)
     )
-    if evidence.complete and not is_changing and len(view.brokers) > 1:
+    can_move = not isinstance(view.unseen.get("moves"), NotOffered)
+    if evidence.complete and can_move and not is_changing and len(view.brokers) > 1:
         yield from _by_bytes(view)
         yield from _by_leaders(view, unexplained)
 

@@ -105,15 +105,19 @@ def health_item(report: HealthReport, names: list[str], causes: Sequence[Cause] 
 
 def folded(view: View, findings: Sequence[HealthFinding]) -> View:
     """Return the view whose plain table has only the information that no cause lists as an effect, and no check
-    that was not permitted. `findings`: those from which the view's item was made."""
+    that was not permitted. Checks that the cluster does not offer are one note. `findings`: those from which the view's
+    item was made."""
+    unoffered = list(dict.fromkeys(finding.check for finding in findings if finding.is_not_offered))
+    sentence = f"this cluster does not offer {counted(len(unoffered), 'health check')}: {', '.join(unoffered)}"
+    note = FoundFault(severity="info", check="-", subject="cluster", sentence=sentence, hint="")
 
     def without_cause(item: Mapping[str, Any]) -> list[FoundFault]:
         covered = {_INFO_CHECKS.get(cause["kind"]) for cause in item["causes"] if cause["effects"]}
         return [
             fault
             for fault, finding in zip(item["findings"], findings, strict=True)
-            if not (finding.serious or finding.missing_right or finding.check in covered)
-        ]
+            if not (finding.serious or finding.missing_right or finding.is_not_offered or finding.check in covered)
+        ] + ([note] if unoffered else [])
 
     def brief(item: Mapping[str, Any]) -> str | None:
         return _brief_text(item, without_cause(item)) if item["verdict"] == "healthy" else None

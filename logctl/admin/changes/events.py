@@ -19,6 +19,10 @@ class StepLeftOut(OperationFailed):
     """A step was not started, because an earlier step has failed."""
 
 
+class ChangeIgnored(OperationFailed):
+    """The cluster has accepted a change without any effect, so there is nothing to resume or undo."""
+
+
 class GateRefusal(Declined):
     """A step was not started, because its health checks did not pass."""
 

@@ -32,6 +32,7 @@ from logctl.admin.changes.aims import check_aims, contested
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import (
     Action,
+    ChangeIgnored,
     Event,
     ExplainedOutcomes,
     GateClosed,
@@ -78,6 +79,9 @@ from logctl.common.errors import (
     Unreachable,
     UsageError,
 )
+
+_PROPAGATION_S: Final = 1.0
+"""How long an accepted change may stay invisible before it is checked for parts that the cluster ignores."""
 
 HealthChecks = Callable[[Cluster, Sequence[str], Deadline], tuple[str, ...]]
 """(cluster, names of checks, deadline): runs the checks, and returns a message for each serious finding."""
@@ -396,10 +400,12 @@ class _Run:
         settled = self._left.settled.union(self._failed)
         expected = [change for change in self._plan.changes if change.resource not in settled]
         total = len(expected)
-        backoff = Backoff()
+        backoff, patience = Backoff(), self._deadline.at_most(_PROPAGATION_S)
         while expected:
             self._refuse_when_cancelled()
             now = self._look(expected)
+            if patience.expired:
+                expected = yield from self._drop_ignored(expected, now)
             there = [event for change in expected if (event := self._verified(change, now))]
             if there:
                 self._write(self._recorder.verified, {event.change.resource: event.seen for event in there})
@@ -410,7 +416,23 @@ class _Run:
                 raise self._doubt or _not_seen(expected, self._deadline)
             if expected:
                 yield Waiting(len(expected), total)
-                backoff.pause(self._deadline)
+                backoff.pause(self._deadline if patience.expired else patience)
+
+    def _drop_ignored(self, expected: Sequence[Change], now: Snapshot) -> Generator[Event, None, list[Change]]:
+        """Report what the cluster has accepted but ignored, and return the changes that can still become visible."""
+        from logctl.admin.changes.ignored import ReducedChange, without_ignored
+
+        awaited = []
+        for change in expected:
+            is_late = change.resource in self._accepted and not self._verified(change, now)
+            reduced = without_ignored(change, now, self._session) if is_late else ReducedChange(change)
+            if reduced.has_no_effect:
+                reason = reduced.remains[0].consequence
+                yield self._note_failure(change.resource, ChangeIgnored(reason.message, reason.advice))
+            else:
+                yield from reduced.remains
+                awaited.append(reduced.change)
+        return awaited
 
     def _verified(self, change: Change, now: Snapshot) -> Verified | None:
         """Return the event for a change whose result is seen."""

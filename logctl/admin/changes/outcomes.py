@@ -122,7 +122,7 @@ def _described(event: Verified) -> str:
     change = event.change
     verb = "created" if change.before is None else "changed"
     seen = event.seen or {}
-    said = [f"{key.replace('_', ' ')} {seen[key]}" for key in ("partitions", "replication_factor") if key in seen]
+    said = [f"{key.replace('_', ' ')} {seen[key]}" for key in ("partitions", "replication_factor") if seen.get(key)]
     configs = seen.get("configs", {})
     named = configs if change.before is None else (change.after or {}).get("configs", {})
     fallback = unset_value_term(change.resource.kind)

@@ -96,7 +96,8 @@ class Topic(NamedTuple):
 
     @property
     def replication_factor(self) -> int:
-        """Return the lowest replica count of the partitions, which decides how many brokers may fail."""
+        """Return the lowest replica count of the partitions, which decides how many brokers may fail; 0 if the
+        cluster does not report replicas."""
         return min(map(self.replica_count, self.partitions), default=0)
 
     @property
@@ -303,7 +304,24 @@ def _topics_from(metadata: Metadata, before: Mapping[str, Topic]) -> tuple[dict[
             topics[topic.name] = _updated(before[topic.name], topic) if topic.name in before else topic_from(topic)
         else:
             failures[topic.name] = refusal(f"topic {topic.name}", topic.error_code)
+    live = frozenset(metadata.brokers)
+    for name, topic in topics.items():
+        if live and not all(map(live.issuperset, map(attrgetter("isr"), topic.partitions))):
+            topics[name] = topic._replace(partitions=tuple(_without_absent(entry, live) for entry in topic.partitions))
     return topics, failures
+
+
+def _without_absent(partition: Partition, live: frozenset[int]) -> Partition:
+    """Return the partition with its replicas on absent brokers offline. Apache Kafka reports them as offline itself,
+    but other clusters keep them as leaders and in sync."""
+    absent = [broker for broker in partition.isr if broker not in live and broker not in partition.offline]
+    if not absent or partition.leader is None:
+        return partition
+    return partition._replace(
+        leader=None if partition.leader in absent else partition.leader,
+        isr=tuple(broker for broker in partition.isr if broker not in absent),
+        offline=(*partition.offline, *absent),
+    )
 
 
 def _look_at(

@@ -46,7 +46,7 @@ class UndoPlan(NamedTuple):
         """Plan the undo. Raises StalePlan if a resource has changed since the plan, OperationFailed if no completed
         step is reversible, and UsageError on another cluster."""
         plan = self.record.plan()
-        plan = plan._replace(changes=tuple(map(_restorable, plan.changes)))
+        plan = plan._replace(changes=tuple(_restorable(self._as_created(change)) for change in plan.changes))
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
         refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")
         sent = [number for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
@@ -78,6 +78,13 @@ class UndoPlan(NamedTuple):
             if any(change.resource.kind == "tier" for change in changes)
             else undo
         )
+
+    def _as_created(self, change: Change) -> Change:
+        """Return a topic's creation with its verified result, which lacks whatever the cluster has ignored."""
+        seen = self.record.verified.get(change.resource)
+        if change.resource.kind == "topic" and change.before is None and change.after and seen:
+            return change._replace(after=_only(seen, change.after))
+        return change
 
     def _resources_to_undo(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
         touched = {resource for number in sent for resource in about(plan, plan.steps[number])}

@@ -24,6 +24,7 @@ from logctl.admin.groups.groups import group_names
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.acls import needs_parsing, range_support
 from logctl.client.admin.cluster import cluster_operations
+from logctl.client.description import Trait, description_of
 from logctl.client.names import or_near
 from logctl.common.errors import LogctlError
 from logctl.security.quotas import user_of
@@ -38,13 +39,16 @@ _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
 def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the changes of access, the ACLs that change nothing, and names that match nothing yet."""
     added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
-    if not added and not removed:
+    if not (added or removed) or description_of(session.cluster, session.deadline).fact(Trait.ACLS).obstacle:
         return
     present, settings, is_hidden = _read_acls(session, added)
     operator = _operator(session)
     transition = AclTransition(present, added, removed, settings)
     changes = transition.changes()
     topics = _names(session, "topic") if any(rule.resource_type == "topic" for rule in (*added, *removed)) else None
+    if settings.doubt:
+        is_certain = description_of(session.cluster, session.deadline).fact(Trait.ACLS_ALONE).obstacle
+        yield (warning if is_certain or removed else note)("other-authorizer", settings.doubt)
     yield from _own_losses(changes, operator, settings)
     yield from access_rows(changes, topics)
     yield from overruled(requested_transition(plan, present, settings))

@@ -30,9 +30,10 @@ from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.tier.names import TOPIC_SWITCH
 
 _LIMITS: Final = ("retention.bytes", "retention.ms")
@@ -204,7 +205,13 @@ def deletion_by_limits(
     """Estimate what the limits delete. They are those of the whole log, with its remote part."""
     cluster, deadline = session.cluster, session.deadline
     settings = _settings(cluster, topic, deadline)
-    sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, settings, deadline)
+    try:
+        sizes = _sizes(cluster, topic, deadline)
+    except (AccessDenied, NotOffered):
+        if "retention.bytes" in limits:
+            raise
+        return _deletion_by_time(session, topic, limits["retention.ms"], positions)
+    tiered = _remote_parts(cluster, topic, settings, deadline)
     remote = {place: tiered[place].remote_only_bytes if place in tiered else 0 for place in sizes}
     has_sizes = None not in remote.values()
     if not has_sizes and "retention.bytes" in limits:
@@ -219,8 +226,7 @@ def deletion_by_limits(
     held = f"topic {topic} holds {size_text(sum(whole.values()))}"
     held += "" if has_sizes else " on disk (its size in remote storage is unknown)"
     fields = {"topic": topic, "records": records, "size_bytes": lost_bytes, "unread": {}}
-    is_low = any(limit < _LOW_LIMITS[name] for name, limit in limits.items())
-    later = f"; from now on, new records are deleted too, {future_loss_text(limits)}" if is_low else ""
+    later = _later_text(limits)
     if not (records or lost_bytes):
         message = f"{held}; the new retention deletes nothing now{later}"
         return Consequence("records-deleted", Severity.NOTE, message, fields)
@@ -233,6 +239,29 @@ def deletion_by_limits(
         message += f": {size_text(lost_bytes - awaiting_bytes)} now, and {_awaiting_text(awaiting_bytes)}"
     message += f"; {unread.text}{later}"
     return Consequence("records-deleted", Severity.WARNING, message, fields | {"unread": unread.by_group})
+
+
+def _deletion_by_time(session: Session, topic: str, retention_ms: int, positions: GroupPositions) -> Consequence:
+    """Count the expired records by their offsets, where the sizes of partitions cannot be read."""
+    cluster, deadline = session.cluster, session.deadline
+    held = ranges(cluster, [place for place in cluster.leaders if place[0] == topic], False, deadline)
+    oldest_ms = max(0, int(time.time() * 1000) - retention_ms)
+    kept = list_offsets(cluster, dict.fromkeys(held, oldest_ms), False, deadline)
+    spans = {
+        place: (span.first, span.end if kept[place] < 0 or retention_ms <= _SOON_MS else kept[place])
+        for place, span in held.items()
+    }
+    records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
+    effect = f"up to {counted(records, 'record')}, in whole segments; {unread.text}" if records else "nothing now"
+    effect += _later_text({"retention.ms": retention_ms})
+    message = f"the size of topic {topic} cannot be read; the new retention deletes {effect}"
+    fields = {"topic": topic, "records": records, "size_bytes": None, "unread": unread.by_group}
+    return Consequence("records-deleted", Severity.WARNING if records else Severity.NOTE, message, fields)
+
+
+def _later_text(limits: Mapping[str, int]) -> str:
+    is_low = any(limit < _LOW_LIMITS[name] for name, limit in limits.items())
+    return f"; from now on, new records are deleted too, {future_loss_text(limits)}" if is_low else ""
 
 
 def _awaiting_text(size_bytes: int) -> str:

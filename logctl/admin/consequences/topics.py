@@ -16,6 +16,7 @@ from logctl.admin.topics.min_isr import tolerance_text
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
+from logctl.client.description import description_of
 
 _MIN_ISR: Final = "min.insync.replicas"
 _MAX_BATCH: Final = "max.message.bytes"
@@ -37,6 +38,8 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
     topic_changes = [change for change in plan.changes if change.resource.kind == "topic" and change.after is not None]
     created = [change for change in topic_changes if change.before is None]
     altered = [change for change in topic_changes if change.before is not None and _MIN_ISR in _configs(change)]
+    if not (created or altered) or description_of(session.cluster, session.deadline).topic_setting(_MIN_ISR).obstacle:
+        return
     by_numbers: dict[tuple[int, int], list[str]] = {}
     for topic, factor, minimum in (*_of_new_topics(created, session), *_of_altered_topics(altered, session)):
         by_numbers.setdefault((factor, minimum), []).append(topic)
@@ -193,5 +196,5 @@ def _of_altered_topics(changes: list[Change], session: Session) -> Iterator[tupl
     for name, change in zip(names, changes, strict=True):
         configs: list[Config] = described.answers.get(Entity("topic", name), [])
         minimum = _configs(change)[_MIN_ISR] or next(map(inherited, configs), None)
-        if name in topics and str(minimum).isdecimal():
+        if name in topics and topics[name].replication_factor and str(minimum).isdecimal():
             yield name, topics[name].replication_factor, int(str(minimum))

@@ -2,6 +2,8 @@
 
 No request returns the time of a commit, so the end of the topic is read. That needs the right to read the topic, and
 on a busy cluster the end may hold too few commits of a group. Then the group's interval stays unknown.
+
+On a cluster that may place groups otherwise than Apache Kafka, every partition is searched for every group.
 """
 
 from __future__ import annotations
@@ -16,6 +18,7 @@ from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import edges, spots_at
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.description import Trait, description_of
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -58,18 +61,23 @@ class RecentCommits(NamedTuple):
 
 def recent_commits(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, RecentCommits]:
     """Return the commits of the last half hour. A group whose partition cannot be read is left out."""
-    since_ms, by_group = now_ms() - _RECENT_MS, {}
+    since_ms = now_ms() - _RECENT_MS
+    by_group: dict[str, RecentCommits] = {}
     with suppress(LogctlError):
         by_number = _by_partition(cluster, groups, deadline)
         held = _held(cluster, by_number, deadline)
         spots = spots_at(cluster, held, since_ms, False, deadline).found
         begins = {at: held[at][1] if spot.offset < 0 else spot.offset for at, spot in spots.items()}
         spans = {at: Span(max(begins[at], held[at][1] - _RECORDS_READ), held[at][1], _RECORDS_READ) for at in begins}
-        for at, sample in glance(cluster, spans, deadline).found.items():
+        samples = glance(cluster, spans, deadline).found
+        searched = _searched(by_number, {number for _, number in samples})
+        for at, sample in samples.items():
             from_ms = since_ms
             if spans[at].offset > begins[at]:
                 from_ms = sample.records[0].timestamp if sample.records else now_ms()
-            by_group.update(_commits_in(sample.records, by_number[at[1]], from_ms))
+            for group, commits in _commits_in(sample.records, by_number[at[1]] & searched, from_ms).items():
+                candidates = commits, by_group.get(group, commits)
+                by_group[group] = max(candidates, key=lambda entry: (entry.is_recent, entry.silent_since_ms))
     return by_group
 
 
@@ -112,12 +120,22 @@ def summary_of(
     )
 
 
-def _by_partition(cluster: Cluster, groups: Iterable[str], deadline: Deadline) -> dict[int, set[str]]:
+def _by_partition(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[int, set[str]]:
+    """Return the groups that each partition may hold."""
     count = sum(len(topic.partitions) for topic in cluster.refresh(deadline, [OFFSETS_TOPIC]).topics)
+    if count and not description_of(cluster, deadline).fact(Trait.GROUP_HASH).is_offered:
+        stores_commits = any(end for _, end in _held(cluster, range(count), deadline).values())
+        return {number: set(groups) for number in range(count) if stores_commits}
     by_number: dict[int, set[str]] = {}
     for group in groups if count else ():
         by_number.setdefault(partition_for(group, count), set()).add(group)
     return by_number
+
+
+def _searched(by_number: Mapping[int, set[str]], read: Collection[int]) -> set[str]:
+    """Return the groups of which every possible partition was read."""
+    unread = (groups for number, groups in by_number.items() if number not in read)
+    return {group for number in read for group in by_number[number]}.difference(*unread)
 
 
 def _held(cluster: Cluster, numbers: Collection[int], deadline: Deadline) -> dict[TopicPartition, tuple[int, int]]:
@@ -144,6 +162,8 @@ def group_activity(
     activity = GroupActivity({}, set(), set())
     if not groups:
         return activity
+    by_number: dict[int, set[str]] = {}
+    read: list[int] = []
     with suppress(LogctlError):
         by_number = _by_partition(cluster, groups, deadline)
         held = _held(cluster, by_number, deadline)
@@ -155,10 +175,10 @@ def group_activity(
             while sample := glance(cluster, {at: span}, deadline).found.get(at):
                 _add_activity(activity, sample.records, by_number[at[1]])
                 if len(sample.records) < span.limit:
-                    activity.searched.update(by_number[at[1]] if at in spots else ())
+                    read += [at[1]] if at in spots else []
                     break
                 span = span._replace(offset=sample.records[-1].offset + 1)
-    return activity
+    return activity._replace(searched=_searched(by_number, read))
 
 
 def _add_activity(activity: GroupActivity, records: Iterable[Record], groups: Collection[str]) -> None:

@@ -12,6 +12,7 @@ from logctl.client.admin.groups import GroupOverview
 from logctl.client.deadline import Deadline, now_ms
 from logctl.common.errors import LogctlError, OperationFailed
 
+_READ_HINT: Final = "this needs the right to read that topic, which hosted clusters may hide"
 _SERVICE_GROUPS: Final = ("logctl-sql-", "logctl-mirror.")
 """A paused or quiet service still needs the offsets of its groups."""
 
@@ -41,6 +42,6 @@ def idle_groups(session: Session, groups: Sequence[GroupOverview], idle_s: float
         elif name in activity.searched:
             result.groups.append(empty[name])
         else:
-            hint = "raise --timeout" if deadline.expired else "this needs the right to read that topic"
+            hint = "raise --timeout" if deadline.expired else _READ_HINT
             result.unknown[name] = OperationFailed(f"{doubt}: __consumer_offsets could not be read", hint)
     return result

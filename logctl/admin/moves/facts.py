@@ -18,6 +18,7 @@ from logctl.admin.topics.min_isr import min_isr_for_checks
 from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs
 from logctl.client.deadline import Deadline
+from logctl.client.description import Trait, description_of
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -34,13 +35,15 @@ _SAME_VOLUME_BYTES: Final = 64 << 20
 
 class MoveFacts(NamedTuple):
     """`sizes`: of the largest replica of each partition. `write_rates`: in bytes a second. `fenced_racks`: the racks of
-    brokers that are down, where the cluster reports them."""
+    brokers that are down, where the cluster reports them. The obstacles say why no user can move or throttle here."""
 
     log_dirs: tuple[BrokerLogDir, ...] = ()
     sizes: Mapping[TopicPartition, int] = MappingProxyType({})
     write_rates: Mapping[TopicPartition, int] = MappingProxyType({})
     min_isr: Mapping[str, int] = MappingProxyType({})
     fenced_racks: Mapping[int, str | None] = MappingProxyType({})
+    move_obstacle: str = ""
+    throttle_obstacle: str = ""
 
     @property
     def closed_brokers(self) -> frozenset[int]:
@@ -119,10 +122,13 @@ def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
     cluster, deadline = session.cluster, session.deadline
     log_dirs = reported_log_dirs(cluster, deadline)
     disks: dict[str, Any] = {"log_dirs": log_dirs, "sizes": (sizes := _sizes(log_dirs))}
+    description = description_of(cluster, deadline)
+    disks["move_obstacle"] = description.fact(Trait.REASSIGNMENT).obstacle
+    disks["throttle_obstacle"] = description.fact(Trait.THROTTLES).obstacle
     seen = ObservedStates({DISKS.name: disks}, {})
     if any(broker.rack is not None for broker in cluster.brokers.values()):
         disks["fenced_racks"] = _fenced_racks(cluster, deadline)
-    if WRITE_RATES.name in names:
+    if WRITE_RATES.name in names and log_dirs:
         began_s = time.monotonic()
         deadline.extend(_SAMPLE_S)
         deadline.pause(_SAMPLE_S)

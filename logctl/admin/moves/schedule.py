@@ -30,6 +30,8 @@ from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.description import VENDOR_HINT
+from logctl.client.link import NotOffered
 from logctl.client.positions import by_topic
 from logctl.common.errors import StalePlan
 
@@ -121,7 +123,9 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     changing = [one for one in named if one.is_moving or one.target != wanted[one.place].replicas]
     refuse_leaderless(changing)
     moves = [_move(one, wanted[one.place], snapshot, facts) for one in changing]
-    denied = denied_throttle_warnings(moves, snapshot) if limits.is_default else ()
+    if moves and facts.move_obstacle:
+        raise NotOffered(f"cannot move replicas: {facts.move_obstacle}", VENDOR_HINT)
+    denied = _unthrottled_warnings(moves, snapshot, facts, limits)
     if denied:
         limits = limits._replace(bytes_per_s=None, adapts=False)
     staged, without_room = stages(moves, room_bytes(facts.log_dirs))
@@ -144,6 +148,16 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     return MoveSchedule(
         snapshot, facts, limits, partitions, found, closed if moves else [], denied or limits.warnings()
     )
+
+
+def _unthrottled_warnings(moves: Wave, snapshot: Snapshot, facts: MoveFacts, limits: MoveLimits) -> tuple[str, ...]:
+    """Return why the default throttle is left out, if it is. Raises NotOffered for a rate that cannot be set."""
+    if facts.throttle_obstacle and limits.bytes_per_s is not None and any(move.adding for move in moves):
+        if not limits.adapts:
+            hint = "give --throttle none; only the cluster's own limits then apply"
+            raise NotOffered(f"cannot throttle the reassignment: {facts.throttle_obstacle}", hint)
+        return (f"replicas are copied without a throttle, because {facts.throttle_obstacle}",)
+    return denied_throttle_warnings(moves, snapshot) if limits.is_default else ()
 
 
 def _is_superseded(one: HeldPartition, target: TargetReplicas) -> bool:

@@ -243,7 +243,7 @@ class _WaveRun:
 
     def _elect(self, places: list[TopicPartition]) -> None:
         """An election that is refused leaves a leader that works, so the move has not failed."""
-        if places:
+        if places and self._cluster.offers("ElectLeaders"):
             elect(self._session, {"kind": "preferred", "partitions": places}, False)
 
 

@@ -49,6 +49,11 @@ class HealthFinding(NamedTuple):
         return self.subject.partition(" ")[2]
 
     @property
+    def is_not_offered(self) -> bool:
+        """Whether the check could not run because the cluster does not offer what the check reads."""
+        return isinstance(self.obstacle, NotOffered) and not self.serious
+
+    @property
     def serious(self) -> bool:
         """More than worth knowing: it spoils the health of the cluster."""
         return self.severity is not FindingSeverity.INFO

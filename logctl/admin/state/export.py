@@ -37,8 +37,8 @@ class Exported(NamedTuple):
 
 def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_offered: bool = False) -> Exported:
     """The kinds whose scope is not None, as far as the scope covers them. With `as_far_as_offered`, kinds that the
-    cluster does not support are left out with a sentence; otherwise they raise. So does a name that does not exist,
-    where nothing else is found."""
+    cluster does not support are left out with a sentence, and kinds that the user may not read are failures; otherwise
+    they raise. So does a name that does not exist, where nothing else is found."""
     found: dict[str, Any] = {}
     left_out: list[str] = []
     failures: dict[str, LogctlError] = {}
@@ -47,6 +47,11 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
             continue
         try:
             found[kind] = _READERS[kind](session.cluster, scope, session.deadline, failures)
+        except AccessDenied as error:
+            if not as_far_as_offered or not error.kafka_name.endswith("AUTHORIZATION_FAILED"):
+                raise
+            hint = "to export only what this user may read, give --kind or --topic"
+            failures[kind] = AccessDenied(f"{kind} are not exported: {error.message}", hint)
         except (NotOffered, OperationFailed) as error:
             if not as_far_as_offered or not _lacking(error):
                 raise
@@ -159,7 +164,7 @@ def topic_document(topic: Topic) -> dict[str, Any]:
     return {
         "name": topic.name,
         "partitions": len(topic.partitions),
-        "replication_factor": topic.replication_factor,
+        **({"replication_factor": topic.replication_factor} if topic.replication_factor else {}),
         "configs": {name: value for name, value in sorted((topic.configs or {}).items()) if name not in OF_A_MOVE},
     }
 

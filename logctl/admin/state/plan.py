@@ -289,7 +289,7 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str
             f"`logctl topic alter {topic.name} --replication-factor {safest}` first"
             + (f", and declare {safest}" if safest != wanted.replication_factor else "")
         )
-    elif wanted.replication_factor is not None and wanted.replication_factor != factor:
+    elif factor and wanted.replication_factor not in (None, factor):
         yield (
             f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: run "
             f"`logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first, or declare "

@@ -165,7 +165,7 @@ class CreateTopic(NamedTuple):
         differences = [
             f"topic {self.name} has {nouns[key]} {state[key]}, not the requested {wanted}"
             for key, wanted in self._after().items()
-            if not isinstance(wanted, Mapping) and state[key] != wanted
+            if not isinstance(wanted, Mapping) and state[key] not in (0, wanted)
         ] + [
             f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, not the requested {key}={value}"
             for key, value in self.configs.items()

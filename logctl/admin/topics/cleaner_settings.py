@@ -35,6 +35,7 @@ from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
+from logctl.client.description import ClusterFact, Support, Trait, description_of
 from logctl.client.positions import TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed
@@ -114,6 +115,17 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
 
 
 # -- triggering --------------------------------------------------------------------------------------------------------
+
+
+def trigger_support(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> ClusterFact:
+    """Return whether a trigger can work: the temporary settings must take effect, and sizes must show the progress.
+    Another vendor's cluster is asked which settings the first of the `topics` has."""
+    description, names = description_of(cluster, deadline), None
+    if topics and not description.is_standard and cluster.offers("DescribeConfigs"):
+        for configs in describe_each(cluster, [Entity("topic", topics[0])], deadline).answers.values():
+            names = [config.name for config in configs]
+    facts = [*(description.topic_setting(name, names) for name in TEMPORARY), description.fact(Trait.LOG_DIRS)]
+    return max(facts, key=lambda fact: (bool(fact.obstacle), fact.support is Support.UNKNOWN))
 
 
 def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) -> Outcomes | RunningAction:

@@ -96,7 +96,7 @@ class CloneTopic(NamedTuple):
         create = CreateTopic(
             self.target,
             self.partitions or definition.partitions,
-            self.replication_factor or definition.replication_factor,
+            self.replication_factor or definition.replication_factor or None,
             {**{key: value for key, value in definition.configs.items() if key not in left}, **self.configs},
             if_not_exists=self.if_not_exists,
         )

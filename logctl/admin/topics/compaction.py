@@ -33,6 +33,7 @@ from logctl.admin.topics.cleaner_settings import (
     refuse_running,
     restore,
     trigger_by_settings,
+    trigger_support,
     triggered,
 )
 from logctl.admin.topics.partitions import place_text
@@ -41,6 +42,7 @@ from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.storage import compact_partitions, describe_compaction
 from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in
@@ -257,6 +259,9 @@ class CompactNow(NamedTuple):
             for name, configs in compacted.items()
         }
         has_request = cluster.offers("CompactPartitions")
+        if not has_request and (obstacle := trigger_support(cluster, names, deadline).obstacle):
+            message = f"compaction cannot be triggered here: {obstacle}, which a trigger needs"
+            raise NotOffered(message, "wait for the cluster, which compacts topics on its own schedule")
         left_open = {} if has_request else open_triggers(cluster.cluster_id)
         refuse_running(left_open, names)
         return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open, self.closes_segments)

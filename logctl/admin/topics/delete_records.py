@@ -37,6 +37,7 @@ from logctl.admin.topics.trim_policy import (
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
+from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
@@ -337,6 +338,7 @@ def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any
     """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
     topic, own = arguments["cuts"][0][0], arguments.get("own_settings")
+    need(session.cluster, "DeleteRecords", session.deadline)
     if dry:
         if own is not None:
             check_policy_change(session, topic, own)

@@ -29,6 +29,7 @@ from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.wording import listed
 from logctl.client.admin.partitions import elect_leaders
+from logctl.client.capabilities import need
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import refusal
@@ -234,6 +235,7 @@ def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, A
     """Elect the leaders of an Elect step. Kafka has no dry run for this request. A partition that no longer needs an
     election counts as done."""
 
+    need(session.cluster, "ElectLeaders", session.deadline)
     if dry:
         return {}
     partitions = [(topic, number) for topic, number in arguments["partitions"]]

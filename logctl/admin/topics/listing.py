@@ -64,7 +64,9 @@ LISTED = Listing(
     (
         plain("NAME", "name"),
         plain("PARTITIONS", "partitions", number=True),
-        plain("REPLICATION", "replication_factor", number=True),
+        Column(
+            "REPLICATION", lambda topic: topic["replication_factor"] or None, number=True, field="replication_factor"
+        ),
         plain("ID", "id", wide=True),
         plain("INTERNAL", "internal", wide=True),
     ),
@@ -288,7 +290,7 @@ def _headline(item: Mapping[str, Any]) -> str:
         f"topic {item['name']}",
         f"id {item['id']}",
         f"partitions {item['partition_count']}",
-        f"replication factor {item['replication_factor']}",
+        f"replication factor {item['replication_factor'] or 'not reported'}",
         *(["internal"] if item["internal"] else []),
     ]
     notes = {("retention.ms", HELD_RETENTION): " (a mirror holds the real value back: see `logctl mirror status`)"}

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 from logctl.admin.changes.events import (
+    ChangeIgnored,
     Event,
     GateClosed,
     ItemDone,
@@ -144,7 +145,7 @@ class Account:
     def advise(self, error: LogctlError) -> None:
         """Add to the hint how to go on, where something was done and something is left."""
         open_end = isinstance(error, DeadlineExceeded) or bool(self.accepted and self.failed)
-        if self.begun and self.plan_id is not None and open_end:
+        if self.begun and self.plan_id is not None and open_end and not isinstance(error, ChangeIgnored):
             error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on()]))
 
     def how_to_go_on(self) -> str:

@@ -5,11 +5,14 @@ Apache Kafka before 4.4 stores any text as a host and compares it as text, so a 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
+from logctl.client.description import VENDOR_HINT, Trait, description_of
+from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire.access_control import ANY, AccessControlEntry, AclOperation
@@ -22,10 +25,30 @@ _PER_REQUEST: Final = 500
 
 
 def describe_acls(cluster: Cluster, subject: str, deadline: Deadline) -> list[AccessControlEntry] | LogctlError:
-    """Return every ACL of the cluster, or the refusal, whose message begins with `subject`."""
+    """Return every ACL of the cluster, or the refusal, whose message begins with `subject`.
+
+    A cluster that lists accounts by number is asked again, with the filter that returns their names.
+    """
+    acls = _describe(cluster, None, subject, deadline)
+    if isinstance(acls, LogctlError) or not description_of(cluster, deadline).fact(Trait.PRINCIPAL_NAMES).obstacle:
+        return acls
+    named = _describe(cluster, "UserV2:*", subject, deadline)
+    if isinstance(named, LogctlError):
+        return named
+    named = [acl._replace(principal=acl.principal.replace("UserV2:", "User:", 1)) for acl in named]
+    return list(dict.fromkeys([*named, *(acl for acl in acls if not is_account_number(acl.principal))]))
+
+
+def is_account_number(principal: str) -> bool:
+    return re.fullmatch(r"User:\d+", principal) is not None
+
+
+def _describe(
+    cluster: Cluster, principal: str | None, subject: str, deadline: Deadline
+) -> list[AccessControlEntry] | LogctlError:
     from logctl.wire.messages.describe_acls import DescribeAclsRequest
 
-    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
+    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, principal, None, ANY, ANY), deadline)
     return refusal_in(response, subject) or [
         AccessControlEntry(
             resource.resource_type,
@@ -53,6 +76,9 @@ def create_acls(
     for acls in _parts(list(subjects)):
         request = CreateAclsRequest([AclCreation(*acl) for acl in acls])
         results = cluster.ask(request, deadline, item_codes("results") if retry else top_level).results
+        if len(results) != len(acls):
+            yield from (_without_result(subjects[acl]) for acl in acls)
+            continue
         for acl, result in zip(acls, results, strict=True):
             error = refusal_in(result, subjects[acl])
             if error and acl.operation == AclOperation.TWO_PHASE_COMMIT and not isinstance(error, AccessDenied):
@@ -72,9 +98,17 @@ def delete_acls(
     for acls in _parts(list(subjects)):
         request = DeleteAclsRequest([DeleteAclsFilter(*acl) for acl in acls])
         results = cluster.ask(request, deadline, item_codes("filter_results") if retry else top_level).filter_results
+        if len(results) != len(acls):
+            yield from (_without_result(subjects[acl]) for acl in acls)
+            continue
         for acl, result in zip(acls, results, strict=True):
             refusals = (refusal_in(part, subjects[acl]) for part in result.matching_acls)
             yield refusal_in(result, subjects[acl]) or next(filter(None, refusals), None)
+
+
+def _without_result(subject: str) -> NotOffered:
+    reason = "the cluster returned no result, so its authorizer may not allow changes through the Kafka protocol"
+    return NotOffered(f"{subject}: {reason}", f"check with `logctl acl list`, and {VENDOR_HINT}")
 
 
 def _parts(acls: list[AccessControlEntry]) -> Iterator[list[AccessControlEntry]]:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from logctl.wire.messages.describe_cluster import DescribeClusterResponse
 
 _UPGRADE: Final = 1
+_METADATA_WITH_RIGHTS: Final = range(8, 11)
 
 
 def _describe(
@@ -50,6 +51,10 @@ def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBro
 
 def cluster_operations(cluster: Cluster, deadline: Deadline) -> int:
     """Return the user's authorized operations on the cluster as a bit field; negative if they are not reported."""
+    if newest(cluster, "DescribeCluster", deadline) < 0:
+        request = metadata_request()
+        request.include_cluster_authorized_operations = newest(cluster, "Metadata", deadline) in _METADATA_WITH_RIGHTS
+        return cluster.ask(request, deadline).cluster_authorized_operations
     return _describe(cluster, deadline, operations=True).cluster_authorized_operations
 
 

@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
+from logctl.client.description import Trait
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
@@ -22,6 +24,7 @@ from logctl.wire import errors
 from logctl.wire.schema import RequestMessage, ResponseT
 
 if TYPE_CHECKING:
+    from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResponse
     from logctl.wire.messages.create_topics import CreatableTopicConfigs
     from logctl.wire.messages.describe_configs import (
         DescribeConfigsRequest,
@@ -186,6 +189,8 @@ def describe_each(
             if error is None:
                 configs = (_config(entity, entry) for entry in result.configs)
                 settings[entity] = sorted(configs, key=lambda config: config.name)
+            elif entity.kind in ("broker", "all"):
+                missing[entity] = classified_refusal(cluster, Trait.BROKER_SETTINGS, error, deadline)
             else:
                 missing[entity] = error
     return Gathered(settings, missing)
@@ -290,7 +295,7 @@ def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, de
 def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | None:
     if result.error_code == errors.NONE:
         return None
-    if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+    if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION and entity.kind == "topic":
         return OperationFailed(f"{entity} does not exist", "run `logctl topic list` to list the topics")
     if result.error_code == errors.INVALID_REQUEST and entity.kind in _KINDS_SINCE and entity.name:
         release = _KINDS_SINCE[entity.kind]
@@ -392,18 +397,74 @@ def alter_configs(
 
     `missing` has the entities whose broker gave no response.
     """
-    need(cluster, "IncrementalAlterConfigs", deadline)
     is_topic_config = all(entity.kind == "topic" for entity in changes)
+    must_replace = is_topic_config and _only_replaces(cluster, deadline)
+    need(cluster, "AlterConfigs" if must_replace else "IncrementalAlterConfigs", deadline)
     if validate_only and not may_validate(cluster, deadline, is_topic_config=is_topic_config):
         return Gathered(dict.fromkeys(changes), {})
+    if must_replace:
+        return Gathered(_replace_configs(cluster, changes, deadline, validate_only), {})
     gathered = _ask_owners(cluster, changes, lambda owned: _alter_request(owned, changes, validate_only), deadline)
     outcomes = {entity: _altered(entity, response) for entity, response in gathered.answers.items()}
     return Gathered(outcomes, gathered.missing)
 
 
-def _altered(entity: Entity, response: IncrementalAlterConfigsResponse) -> LogctlError | None:
+def _only_replaces(cluster: Cluster, deadline: Deadline) -> bool:
+    cluster.entrance(deadline)
+    return cluster.offers("AlterConfigs") and not cluster.offers("IncrementalAlterConfigs")
+
+
+def _replace_configs(
+    cluster: Cluster, changes: Mapping[Entity, Alterations], deadline: Deadline, validate_only: bool
+) -> dict[Entity, LogctlError | None]:
+    """Change topic settings with AlterConfigs. That request resets what it omits, so the other values are sent too."""
+    described = describe_each(cluster, changes, deadline)
+    outcomes: dict[Entity, LogctlError | None] = dict(described.missing)
+    for entity, configs in described.answers.items():
+        values = replacement_values(configs, changes[entity])
+        if hidden := [name for name, value in values.items() if value is None]:
+            reason = f"this cluster can only replace all settings at once, and hides the value of {hidden[0]}"
+            outcomes[entity] = NotOffered(f"cannot change {entity}: {reason}", f"set {hidden[0]} in the same command")
+        else:
+            response = cluster.ask(_replace_request({entity: values}, validate_only), deadline)
+            outcomes[entity] = _altered(entity, response)
+    return outcomes
+
+
+def replacement_values(configs: Sequence[Config], alterations: Alterations) -> dict[str, str | None]:
+    """Return a topic's own values after the alterations; None for a hidden value. A value whose source is not reported
+    counts as the topic's own."""
+    values = {
+        config.name: config.value
+        for config in configs
+        if config.is_set or (config.source not in _SOURCES.values() and config.value and not config.read_only)
+    }
+    for name, (operation, text) in alterations.items():
+        if operation == DELETE:
+            values.pop(name, None)
+        elif operation == SET:
+            values[name] = text
+        else:
+            current = next((config.value for config in configs if config.name == name), None)
+            held, given = ([entry.strip() for entry in (joined or "").split(",")] for joined in (current, text))
+            entries = held + given if operation == APPEND else [entry for entry in held if entry not in given]
+            values[name] = ",".join(dict.fromkeys(filter(None, entries)))
+    return values
+
+
+def _replace_request(values: Mapping[Entity, Mapping[str, str | None]], validate_only: bool) -> AlterConfigsRequest:
+    from logctl.wire.messages import alter_configs as wire
+
+    resources = [
+        wire.AlterConfigsResource(*entity.resource, [wire.AlterableConfig(*pair) for pair in configs.items()])
+        for entity, configs in values.items()
+    ]
+    return wire.AlterConfigsRequest(resources=resources, validate_only=validate_only)
+
+
+def _altered(entity: Entity, response: IncrementalAlterConfigsResponse | AlterConfigsResponse) -> LogctlError | None:
     result = next(each for each in response.responses if (each.resource_type, each.resource_name) == entity.resource)
-    if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+    if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION and entity.kind == "topic":
         return unknown_topics([entity.name], ())
     return refusal_in(result, f"cannot change {entity}")
 
@@ -420,6 +481,9 @@ def set_topic_configs(
     if validate_only and not may_validate(cluster, deadline, is_topic_config=True):
         return {}
     changes = {Entity("topic", topic): {key: (SET, text) for key, text in values[topic].items()} for topic in values}
+    if _only_replaces(cluster, deadline):
+        outcomes = _replace_configs(cluster, changes, deadline, validate_only)
+        return {entity.name: outcome for entity, outcome in outcomes.items() if outcome}
     failures = {}
     for names in topic_chunks(dict.fromkeys(values, 1)):
         request = _alter_request([Entity("topic", name) for name in names], changes, validate_only)
@@ -443,9 +507,7 @@ def _alter_request(
 
 def reset_configs(cluster: Cluster, entities: Iterable[Entity], deadline: Deadline) -> None:
     """Remove all that is set on the entities, with one request to any broker. Raises the first refusal."""
-    from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResource
-
-    request = AlterConfigsRequest(resources=[AlterConfigsResource(*entity.resource, []) for entity in entities])
+    request = _replace_request({entity: {} for entity in entities}, validate_only=False)
     for result in cluster.ask(request, deadline).responses:
         if error := refusal_in(result, f"settings of {result.resource_name or 'all brokers'}"):
             raise error

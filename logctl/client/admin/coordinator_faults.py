@@ -2,7 +2,8 @@
 
 A broker lists the groups of the partitions that it has loaded, and does not mention the others. A partition without a
 leader shows in the metadata. One that its leader could not load shows only in the answer about one of its groups, so
-each leader is asked to describe an unused group id for each of its partitions. That creates nothing.
+each leader is asked to describe an unused group id for each of its partitions. That creates nothing. Where
+it is unknown how a cluster places groups, a fault counts only if FindCoordinator names the same broker.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from itertools import count
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.description import Trait, description_of
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
@@ -63,6 +65,8 @@ def group_coordinator_faults(
 
     `leaders`: the leader of each partition. `skipped`: brokers whose failure the caller already reports.
     """
+    if description_of(cluster, deadline).fact(Trait.GROUP_HASH).obstacle:
+        return offline_coordinators(leaders)
     handover, backoff = deadline.at_most(min(_HANDOVER_S, deadline.left_s / 2)), Backoff()
     while (faults := _probe(cluster, leaders, skipped, deadline)) and not handover.expired:
         backoff.pause(handover)
@@ -88,7 +92,21 @@ def _probe(
             if group.error_code in _FAULT_CODES:
                 fault = CoordinatorFault(broker, group.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS)
                 faults.setdefault(fault, []).append(partition_for(group.group_id, len(leaders)))
-    return faults
+    if not faults or description_of(cluster, deadline).fact(Trait.GROUP_HASH).is_offered:
+        return faults
+    return _confirmed(cluster, faults, _probe_ids(len(leaders)), deadline)
+
+
+def _confirmed(
+    cluster: Cluster, faults: CoordinatorFaults, group_ids: Mapping[int, str], deadline: Deadline
+) -> CoordinatorFaults:
+    """Return the faults, except those of a broker that was asked about another coordinator's group."""
+    from logctl.client.coordinators import GROUP, find_coordinators
+
+    by_group = {group_ids[numbers[0]]: fault for fault, numbers in faults.items()}
+    coordinators = find_coordinators(cluster, GROUP, list(by_group), {}, {}, deadline)
+    misplaced = {by_group[group] for group, broker in coordinators.items() if broker.node_id != by_group[group].leader}
+    return {fault: numbers for fault, numbers in faults.items() if fault not in misplaced}
 
 
 @cache

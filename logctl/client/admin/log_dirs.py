@@ -10,8 +10,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import chain
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.client.admin.refusals import classified_refusal
+from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
+from logctl.client.description import Trait
+from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable
@@ -109,6 +113,7 @@ def describe_log_dirs(
         if broker not in cluster.brokers:
             known = ", ".join(str(node) for node in sorted(cluster.brokers))
             raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
+    need(cluster, "DescribeLogDirs", deadline)
     log_dirs, failures = _log_dirs_and_failures(log_dirs_by_broker(cluster, dict.fromkeys(wanted, topics), deadline))
     if not brokers:
         failures.update(_not_serving(cluster, deadline))
@@ -133,7 +138,10 @@ def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]
 def log_dirs_by_broker(
     cluster: Cluster, topics_by_broker: Mapping[int, Mapping[str, Iterable[int]] | None], deadline: Deadline
 ) -> Gathered[int, tuple[BrokerLogDir, ...]]:
-    """Return each broker's log directories, with the replicas of the given partitions, or of all with None."""
+    """Return each broker's log directories, with the replicas of the given partitions, or of all with None.
+
+    Raises NotOffered if the cluster refuses the request to every user.
+    """
     from logctl.wire.messages.describe_log_dirs import DescribableLogDirTopic, DescribeLogDirsRequest
 
     requests = {
@@ -147,7 +155,10 @@ def log_dirs_by_broker(
     for node, response in responses.items():
         # Before version 3 a refusal is an empty response.
         if code := response.error_code or (errors.NONE if response.results else errors.CLUSTER_AUTHORIZATION_FAILED):
-            missing[node] = refusal(f"cannot describe the log directories of broker {node}", code)
+            error = refusal(f"cannot describe the log directories of broker {node}", code)
+            missing[node] = classified_refusal(cluster, Trait.LOG_DIRS, error, deadline)
+            if isinstance(missing[node], NotOffered):
+                raise missing[node]
         else:
             answers[node] = tuple(_log_dir(node, result) for result in response.results)
     return Gathered(answers, missing)
@@ -172,7 +183,7 @@ def _log_dir(broker: int, result: DescribeLogDirsResult) -> BrokerLogDir:
     return BrokerLogDir(
         broker,
         result.log_dir,
-        _known(result.total_bytes),
+        _known(result.total_bytes) if result.total_bytes >= result.usable_bytes else None,
         _known(result.usable_bytes),
         result.is_cordoned,
         tuple(
@@ -193,7 +204,10 @@ def _known(size_bytes: int) -> int | None:
 def leader_sizes(cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
     """Return the size in bytes of each partition's log at its leader, for estimates. Unknown sizes are left out."""
     led = {node: by_topic(own) for node, own in cluster.by_leader(places).items() if node in cluster.brokers}
-    log_dirs, _ = _log_dirs_and_failures(log_dirs_by_broker(cluster, led, deadline))
+    try:
+        log_dirs, _ = _log_dirs_and_failures(log_dirs_by_broker(cluster, led, deadline))
+    except NotOffered:
+        return {}
     return {
         (replica.topic, replica.partition): replica.size_bytes
         for log_dir in log_dirs

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.description import Trait
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, PartitionReassignment, refusal, refusal_in
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
@@ -33,7 +35,7 @@ def under_way(
     request = wire.ListPartitionReassignmentsRequest(deadline.left_ms, None if partitions is None else topics)
     response = cluster.ask(request, deadline)
     if error := refusal_in(response, "cannot list the running reassignments"):
-        raise error
+        raise classified_refusal(cluster, Trait.REASSIGNMENT, error, deadline)
     return {
         (topic.name, entry.partition_index): PartitionReassignment(
             tuple(entry.adding_replicas), tuple(entry.removing_replicas), tuple(entry.replicas)

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.description import Trait
 from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
@@ -89,7 +91,7 @@ def describe_quorum(cluster: Cluster, deadline: Deadline) -> Quorum:
         hint = "check that a majority of the controllers is running" if code in _WITHOUT_LEADER else ""
         refused = refusal("cannot describe the metadata quorum", code, _message(response), hint)
         if code not in _WITHOUT_LEADER or deadline.expired:
-            raise refused
+            raise classified_refusal(cluster, Trait.QUORUM, refused, deadline)
         backoff.pause(deadline)
 
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
+from logctl.client.description import Trait
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError, OperationFailed
@@ -31,7 +33,9 @@ def describe_quotas(
 
     components = [ComponentData(default_of, _DEFAULT_MATCH, None)] if default_of else []
     response = cluster.ask(DescribeClientQuotasRequest(components=components, strict=bool(components)), deadline)
-    return refusal_in(response, "cannot list the quotas") or {
+    if error := refusal_in(response, "cannot list the quotas"):
+        return classified_refusal(cluster, Trait.QUOTAS, error, deadline)
+    return {
         tuple((part.entity_type, part.entity_name) for part in entry.entity): dict(
             sorted((limit.key, limit.value) for limit in entry.values)
         )

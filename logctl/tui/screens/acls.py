@@ -93,7 +93,7 @@ def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:
         where = "" if host == ANYWHERE else host
         case = AccessCase(chosen["principal"], where, operation, kind, chosen["resource_name"])
         lines += explained_lines(explained_item(explain(rules, case, AuthorizerSettings(None, None, None))))
-    dashboard.show("Access", lines)
+    dashboard.show("Access", [*lines, "Only ACLs are considered here, and no roles or IAM policies."])
 
 
 def rights_of(principal: str, acls: Sequence[Item], width: int) -> list[Line]:

@@ -357,7 +357,7 @@ class _DefinitionDraft:
         if name in self._new_topics:
             return self._new_topics[name].partitions, self._new_topics[name].replication_factor
         topic = new_queries.find_topic(self._session, name)
-        return None if topic is None else (len(topic.partitions), topic.replication_factor)
+        return None if topic is None else (len(topic.partitions), topic.replication_factor or None)
 
     def _settings_of(self, name: str) -> dict[str, str]:
         """Those made on the topic itself, as far as the user may see them."""
