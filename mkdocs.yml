@@ -31,6 +31,7 @@ nav:
   - Guides:
       - guides/existing-cluster.md
       - guides/tunnels.md
+      - guides/hosted.md
       - The six duties:
           - guides/topics.md
           - guides/moving-data.md

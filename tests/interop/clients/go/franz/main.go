@@ -1,5 +1,5 @@
-// franz-go for tests: `franz registry URL` (registry.go), `franz share BROKERS GROUP TOPIC` (share.go), and
-// `franz site BROKERS JOURNAL` (site.go).
+// franz-go for tests: `franz registry URL` (registry.go), `franz share BROKERS GROUP TOPIC` (share.go),
+// `franz site BROKERS JOURNAL` (site.go), and `franz kfake` (kfake.go).
 package main
 
 import (
@@ -23,6 +23,8 @@ func main() {
 		share(os.Args[2], os.Args[3], os.Args[4])
 	} else if os.Args[1] == "site" {
 		site(os.Args[2], os.Args[3])
+	} else if os.Args[1] == "kfake" {
+		serveKfake()
 	} else {
 		registry(os.Args[2])
 	}
