@@ -177,9 +177,9 @@ class AclTransition:
         acls = _held_for(self._chain(rule.resource_type, pattern_of(rule)), rule.principal)
         return sorted({ANYWHERE, *(held.rule.host for held in acls)})
 
-    def is_open_after(self, rule: Rule) -> bool:
-        """Return whether the resource of `rule` is known to be open to everyone after the change."""
-        if not self.settings.allow_without_acl or rule.resource_type not in self._acls:
+    def may_be_open_after(self, rule: Rule) -> bool:
+        """Return whether the resource of `rule` has no ACL after the change, and is not known to be closed then."""
+        if self.settings.allow_without_acl is False or rule.resource_type not in self._acls:
             return False
         return not _covered(self._chain(rule.resource_type, pattern_of(rule)))[1]
 

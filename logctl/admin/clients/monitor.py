@@ -21,10 +21,13 @@ from logctl.admin.clients.survey import (
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.listing import View
+from logctl.admin.topics.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.topics.topics import TopicSelection, list_topics
+from logctl.admin.usage.topic_writers import recent_writes
 from logctl.admin.wording import listed
 from logctl.client.admin.clients import ClientFilter
 from logctl.client.names import is_internal
+from logctl.client.positions import TopicPartition, ranges
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.security.quotas import QuotaEntity, client, matches
 
@@ -106,7 +109,21 @@ class ClientMonitor:
         producers, error = recent_producers(cluster, places, session.deadline)
         if error is not None:
             unknown.append(f"some producers are unknown: {error.message}")
+        producers = [seen for seen in producers if not (seen.transactional_id or "").startswith(TRANSACTIONAL_PREFIX)]
+        if name is not None and not producers and error is None:
+            unknown += _unseen_writers(session, places)
         return producers
+
+
+def _unseen_writers(session: Session, places: list[TopicPartition]) -> list[str]:
+    """Return a sentence if these partitions were written lately, although they show no producer."""
+    try:
+        writes = recent_writes(
+            session.cluster, ranges(session.cluster, places, False, session.deadline), session.deadline
+        )
+    except LogctlError as error:
+        return [f"whether the topic is being written is unknown: {error.message}"]
+    return [f"topic {topic} was written in the last minute, by a producer that cannot be seen" for topic in writes]
 
 
 def _read_quotas(session: Session, unknown: list[str]) -> _Quotas:

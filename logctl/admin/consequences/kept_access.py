@@ -113,8 +113,13 @@ def _ending_advice(group: Sequence[_KeptAccess]) -> str:
 def left_open(transition: AclTransition) -> Iterator[Consequence]:
     """Yield the resources of a revocation that everyone may use because they have no ACL."""
     revoked = (rule for rule in transition.removed if rule.permission == "allow")
-    resources = list(dict.fromkeys(rule.resource for rule in revoked if transition.is_open_after(rule)))
+    resources = list(dict.fromkeys(rule.resource for rule in revoked if transition.may_be_open_after(rule)))
     if resources:
         message = f"access to {listed(resources)} stays allowed for everyone (no ACL, and {ALLOW_WITHOUT_ACL}=true)"
+        if transition.settings.allow_without_acl is None:
+            message = (
+                f"no ACL covers {listed(resources)}: everyone keeps access if {ALLOW_WITHOUT_ACL}=true, which the "
+                "brokers do not show"
+            )
         advice = "to close a resource, give its intended clients their ACLs with `logctl acl grant`"
         yield warning("access-open", message, advice, resources=resources)

@@ -266,6 +266,8 @@ class LogSizes:
         effect = self._effect(topic)
         if effect and not self.has_shrunk(topic):
             effect = f"the topic did not shrink ({effect}): {why_not_smaller}"
+        elif effect and any(name == topic for name, _ in self.grown):
+            effect += ", including the records that were written meanwhile"
         return triggered(topic, effect or "the brokers do not report the topic's size")
 
     def nothing_removed(self, topic: str, reason: str, hint: str) -> OperationFailed:
