@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
-from logctl.client.description import Trait
+from logctl.client.description import Trait, description_of
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError, OperationFailed
@@ -63,7 +63,11 @@ def alter_quota(
     ops = [wire.OpData(key, value or 0.0, value is None) for key, value in limits.items()]
     request = wire.AlterClientQuotasRequest([wire.AlterClientQuotasRequestEntryData(parts, ops)], validate_only)
     for result in cluster.ask(request, deadline, item_codes("entries")).entries:
-        return refusal_in(result, f"cannot change the quota of {name}")
+        subject = f"cannot change the quota of {name}"
+        obstacle = description_of(cluster, deadline).fact(Trait.USER_QUOTAS).obstacle
+        if result.error_code and obstacle and "user" in dict(entity):
+            return refusal(f"{subject}: {obstacle}", result.error_code, result.error_message, "use --client-id")
+        return refusal_in(result, subject)
     return OperationFailed(f"the cluster reported no result for the quota of {name}: the quota may be unchanged")
 
 

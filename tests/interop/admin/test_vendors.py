@@ -48,6 +48,7 @@ DAILY = {
     "compact status": "",
     "compact trigger prices -y": f"{HOSTED} redpanda kfake",
     "quota set --client-id {name} producer_byte_rate=1MiB -y": HOSTED,
+    "quota set --user {name} producer_byte_rate=1MiB -y": f"{HOSTED} redpanda",
     "acl grant --principal User:{name} --operation read --topic orders": "msk-serverless event-hubs",
     "acl revoke --principal User:{name} -y": "event-hubs",
     "reassign execute --topic orders --replication-factor 2 --dry-run": f"{HOSTED} kfake",
@@ -224,7 +225,8 @@ def test_replicas_move_without_throttles_and_elections(site):
 
 
 def test_a_volume_that_is_smaller_than_its_free_space_has_no_known_size(site):
-    assert "%" not in site.run("kfake", "logdir list").out.partition("\n")[2]
+    log_dirs = site.run("kfake", "logdir list -o json").json["logdirs"]
+    assert {log_dir["total_bytes"] for log_dir in log_dirs} == {None}
 
 
 def test_a_replica_on_an_absent_broker_is_not_in_sync(site, monkeypatch):
