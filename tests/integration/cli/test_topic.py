@@ -155,7 +155,8 @@ def test_a_name_that_does_not_exist_leaves_the_others_standing(logctl: Logctl, p
     [error] = document["errors"]
     assert (error["name"], error["message"]) == (f"{pair}.c", f"topic {pair}.c does not exist")
     assert f"{pair}.b" in error["hint"]
-    assert done.err == f"error: this logctl command's output is incomplete\n  topic {pair}.c does not exist\n"
+    incomplete = "error: this logctl command's output is incomplete"
+    assert done.err == f"{incomplete}\n  topic {pair}.c does not exist\nhint: {error['hint']}\n"
 
 
 # -- describe ----------------------------------------------------------------------------------------------------------
