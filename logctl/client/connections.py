@@ -15,7 +15,7 @@ from typing import Final, Generic, NamedTuple, TypeVar
 
 from logctl.client.call import Call, Traffic
 from logctl.client.cluster_identity import ExpectedCluster, OtherCluster
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import LOOK_AGAIN_S, Deadline, this_thread
 from logctl.client.link import Address, Link, State
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
@@ -27,8 +27,6 @@ _NEXT_ADDRESS_AFTER_S: Final = 1.0
 _NEXT_ANSWER_AFTER_S: Final = 5.0
 """How long the response may then take, or a third of the time left if that is less."""
 _LEAST_PATIENCE_S: Final = 0.25
-_LOOK_AGAIN_S: Final = 0.2
-"""How often a wait checks whether its deadline was cancelled."""
 _CONNECT_SHARE: Final = 6
 """One of several brokers may take this part of the time left to connect: a sixth."""
 
@@ -70,6 +68,8 @@ class Client:
         self._access = access or Access()
         self._links: dict[Address, Link] = {}
         self._traffic = Traffic()
+        self.timeouts = 0
+        """The number of calls that were given up."""
         self.on_throttle: Callable[[Address, float], None] = lambda address, wait_s: None
         """Called when a request has to wait because of a quota, with the broker and the time."""
         self.expected_cluster = ExpectedCluster()
@@ -184,8 +184,8 @@ class Client:
         self._drive(lambda: _decided(calls) or all(call.done for call in calls), deadline, calls)
         chosen = next((call for call in calls if _decided([call])), calls[0])
         for call in calls:
-            if call is not chosen and call.link is not None and not call.done:
-                call.link.give_up(deadline.limit)
+            if call is not chosen and not call.done:
+                self._give_up(call, deadline)
         return self.finish(chosen, deadline)
 
     def _give_time(self, calls: Sequence[Call[Message]], deadline: Deadline) -> None:
@@ -224,11 +224,16 @@ class Client:
         Without a response the connection is closed: later responses would wait behind the missing one.
         """
         if not call.done:
-            assert call.link is not None
-            call.link.give_up(deadline.limit)
+            self._give_up(call, deadline)
         if call.sent and isinstance(call.error, Unreachable) and not isinstance(call.error, OtherCluster):
             raise Lost(f"{call.error.message} after the {call.name} request was sent", call.error.hint)
         return call.result()
+
+    def _give_up(self, call: Call[Message], deadline: Deadline) -> None:
+        """Fail the call. The calls of other reads that take turns with this read keep their own deadlines."""
+        assert call.link is not None
+        self.timeouts += 1
+        call.link.give_up(deadline.limit, None if this_thread.end_turn is None else call)
 
     def entrance(self, deadline: Deadline, addresses: Sequence[Address] = ()) -> Address:
         """One of the addresses that answers, by default of the bootstrap ones. The next one is tried as well after a
@@ -280,10 +285,23 @@ class Client:
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
                 link.inherit(before)
+            if (sibling := next(iter(self._links.values()), None)) and sibling.state is State.READY:
+                link.negotiate_like(sibling)
             link.is_advertised = address not in self.bootstrap
             self._links[address] = link
             link.open()
         return link
+
+    def open_spare(self, address: Address) -> None:
+        """Begin to connect to a broker that this client has not tried yet."""
+        if address not in self._links:
+            self._link(address).is_spare = True
+
+    def close_spare(self) -> None:
+        """Close the unused connections of `open_spare` that are not ready: nothing would serve their handshakes."""
+        for link in self._links.values():
+            if link.is_spare and link.is_opening:
+                link.close()
 
     def versions(self, address: Address) -> dict[int, Versions]:
         """The API versions that the broker at `address` offers; empty before its first answer."""
@@ -312,8 +330,8 @@ class Client:
             throttled = not deadline.expired and any(call.throttled_s for call in awaited)
             left_s = math.inf if throttled else deadline.left_s
             began_s = time.monotonic()
-            wait_s = min([left_s, _LOOK_AGAIN_S, *(link.throttled_s for link in busy if link.keeps_back)])
-            moved = _advance(busy, wait_s)
+            wait_s = min([left_s, LOOK_AGAIN_S, *(link.throttled_s for link in busy if link.keeps_back)])
+            moved = serve(busy, wait_s)
             if throttled:
                 deadline.extend(time.monotonic() - began_s)
             if not moved and deadline.expired:
@@ -346,6 +364,11 @@ def await_response(clients: Sequence[Client], wait_s: float) -> None:
         if has_arrived or deadline.expired or any(link.state is State.CLOSED for link in busy):
             return
     deadline.pause(wait_s)
+
+
+def serve(links: list[Link], timeout_s: float) -> bool:
+    """Serve the links as `_advance` does. A read that takes turns with others leaves that to its caller."""
+    return (this_thread.end_turn or _advance)(links, timeout_s)
 
 
 def _advance(links: list[Link], timeout_s: float) -> bool:

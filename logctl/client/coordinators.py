@@ -74,6 +74,16 @@ class Coordinators:
         self.cluster = cluster
         self.of: dict[str, ClusterBroker] = {}
 
+    def locate(self, groups: Iterable[str], deadline: Deadline) -> None:
+        """Look up the groups' coordinators now. A refusal is left for `ask` to report."""
+        self._find(list(groups), {}, CoordinatorAnswers({}, {}, {}), deadline)
+
+    def copy(self) -> Coordinators:
+        """Return a copy for a read that overlaps with others, since `ask` forgets a coordinator that fails."""
+        copy = Coordinators(self.cluster)
+        copy.of.update(self.of)
+        return copy
+
     def ask(
         self,
         groups: Iterable[str],

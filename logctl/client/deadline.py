@@ -9,7 +9,19 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+LOOK_AGAIN_S: Final = 0.2
+"""How often a wait checks whether its deadline was cancelled."""
+
+
+class _ThisThread(threading.local):
+    end_turn: Callable[[Sequence[Any], float], bool] | None = None
+    """Set in a read that takes turns with others (turns.py), and called with the links and the time of each wait."""
+
+
+this_thread: Final = _ThisThread()
 
 
 def request_timeout_ms(timeout_s: float) -> int:
@@ -100,7 +112,12 @@ class Deadline:
 
     def pause(self, seconds: float) -> None:
         """Sleep, but not past the deadline."""
-        self._cancelled.wait(min(seconds, self.left_s))
+        if this_thread.end_turn is None:
+            self._cancelled.wait(min(seconds, self.left_s))
+            return
+        end_s = time.monotonic() + min(seconds, self.left_s)
+        while not self.cancelled and (left_s := end_s - time.monotonic()) > 0:
+            this_thread.end_turn((), min(left_s, LOOK_AGAIN_S))
 
 
 class Backoff:

@@ -77,8 +77,8 @@ class State(Enum):
     CLOSED = "closed"
 
 
-class _LoginCall(Call[Message]):
-    """A request of the login, which the link sends by itself."""
+class _OwnCall(Call[Message]):
+    """A request that the link sends by itself: for the login, or for the cluster id."""
 
     __slots__ = ()
 
@@ -95,6 +95,8 @@ class Link:
         self.address = address
         self.is_advertised = False
         """The address comes from the cluster, and not from the operator."""
+        self.is_spare = False
+        """The link was opened ahead, and has had no call yet."""
         self.state = State.RESTING
         self.failure: LogctlError | None = None
         self.secured: Secured | None = None
@@ -134,6 +136,8 @@ class Link:
     def submit(self, call: Call[Message]) -> None:
         """Send `call` as soon as the broker's versions are known; fails it at once on a link that is closed."""
         call.link = self
+        if self.is_spare:
+            self.is_spare, self._awaiting_since_s = False, time.monotonic()
         if self.state is State.READY and self._renew_at_s is not None and time.monotonic() >= self._renew_at_s:
             self._begin_login()
         if self.state is State.CLOSED:
@@ -190,6 +194,10 @@ class Link:
             self._awaiting_since_s = before._awaiting_since_s
         self._throttled_until_s = before._throttled_until_s
 
+    def negotiate_like(self, other: Link) -> None:
+        """Begin with the version of ApiVersions that another broker has accepted, which saves a refusal."""
+        self._conversation.api_versions_version = other._conversation.api_versions_version
+
     def open(self, delay_s: float = 0.0) -> None:
         """Begin to connect. Name resolution is the one step that blocks."""
         self.state = State.CONNECTING
@@ -244,18 +252,24 @@ class Link:
     def close(self) -> None:
         self._close(Unreachable(f"{self.address}: the connection was closed"))
 
-    def give_up(self, limit: str) -> None:
-        """Close after the deadline; the error of each pending call says how far it got. `limit`: see Deadline."""
-        self._given_up = True
+    def give_up(self, limit: str, only: Call[Message] | None = None) -> None:
+        """Fail the pending calls after the deadline, or `only` that call, and close once no call is left. Each error
+        says how far the call got. `limit`: see Deadline."""
         silence = self.explain_silence()
-        for call in self._waiting():
+        for call in self._waiting() if only is None else [only]:
             if call.sent:
                 call.error = DeadlineExceeded(f"{silence}: the {call.name} request was sent and not answered {limit}")
             elif self.state is State.CONNECTING and not self._login_limit:
                 call.error = self._not_connected(f"{_NO_ANSWER} {limit}")
             else:
                 call.error = Unreachable(self.explain_silence(limit))
-        self.close()
+        self._queue = deque(call for call in self._queue if not call.done)
+        self._close_if_abandoned()
+
+    def _close_if_abandoned(self) -> None:
+        if all(isinstance(call, _OwnCall) for call in self._waiting()):
+            self._given_up = True
+            self.close()
 
     def explain_silence(self, limit: str = "") -> str:
         """What the broker did not do before the deadline, from the state of the connection. `limit`: 'within 10 s'."""
@@ -331,7 +345,7 @@ class Link:
         """Send a Metadata request: the first waiting call, if that is such a request."""
         first = self._queue[0].request
         is_metadata = first.api_key == METADATA and is_safe_on_any_cluster(first)
-        call = self._identity_call = self._queue.popleft() if is_metadata else Call(metadata_request())
+        call = self._identity_call = self._queue.popleft() if is_metadata else _OwnCall(metadata_request())
         self._send(call)
         if isinstance(call.error, NotOffered):  # a controller's listener
             self._check_identity(call, None)
@@ -361,7 +375,7 @@ class Link:
             self._close(error)
 
     def _ask(self, request: Message) -> None:
-        call = _LoginCall(request)
+        call = _OwnCall(request)
         self._send(call)
         if call.error is not None:
             self._close(call.error)
@@ -463,6 +477,8 @@ class Link:
             self._answered_with(answer)
             if self.state is State.CLOSED:
                 return
+        if (pending := self._conversation.pending) and pending[0].context and pending[0].context.done:
+            self._close_if_abandoned()
 
     def _answered_with(self, answer: CorrelatedResponse) -> None:
         call: Call[Message] | None = answer.context
@@ -470,7 +486,7 @@ class Link:
             self._versions_answered()
             return
         call.response = answer.response
-        if isinstance(call, _LoginCall):
+        if isinstance(call, _OwnCall) and call is not self._identity_call:
             self._login_answered(call)
         else:
             self._answered += 1

@@ -147,9 +147,14 @@ def ranges(
     cluster: Cluster, partitions: Iterable[TopicPartition], committed: bool, deadline: Deadline
 ) -> dict[TopicPartition, Range]:
     """First and end offset of each partition; with `committed` the end is the last stable offset."""
+    from logctl.client.reading import together
+
     wanted = list(partitions)
-    firsts = list_offsets(cluster, dict.fromkeys(wanted, EARLIEST), committed, deadline)
-    ends = list_offsets(cluster, dict.fromkeys(wanted, LATEST), committed, deadline)
+    firsts, ends = together(
+        cluster,
+        lambda: list_offsets(cluster, dict.fromkeys(wanted, EARLIEST), committed, deadline),
+        lambda: list_offsets(cluster, dict.fromkeys(wanted, LATEST), committed, deadline),
+    )
     return {partition: Range(firsts[partition], ends[partition]) for partition in wanted}
 
 

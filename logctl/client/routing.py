@@ -18,7 +18,7 @@ leader is asked once.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from enum import Enum
 from functools import lru_cache
@@ -35,6 +35,7 @@ from logctl.wire.api import API, BY_NAME
 from logctl.wire.schema import Message, RequestMessage, ResponseT
 
 if TYPE_CHECKING:
+    from logctl.client.reading import Reading
     from logctl.wire.messages.describe_damage import DescribeDamageRequest
     from logctl.wire.messages.metadata import MetadataResponse
 
@@ -197,6 +198,7 @@ class Cluster:
         """What was computed from the last metadata, by name; it goes when other metadata arrives."""
         self.last_topics: dict[str, Any] = {}
         """The topics that were last made of metadata, by name; their unchanged parts are used again."""
+        self.reading: Reading | None = None
         self._entrance: Address | None = None
         self._whole: tuple[MetadataResponse, Metadata, dict[str, Any]] | None = None
         self._learnt: tuple[MetadataResponse, Metadata] | None = None
@@ -377,7 +379,14 @@ class Cluster:
             ) from None
         except Unreachable:
             response = self._ask_each_entrance(request, deadline)
+        if self.reading is not None:
+            self.reading.add(response, is_whole=topics is None)
         return self._learn(response, is_whole=topics is None)
+
+    def lookup(self, deadline: Deadline, topics: Collection[str] | None = ()) -> Metadata:
+        """Do the same as `refresh`, but without a request if the present reading has the metadata of these topics."""
+        response = None if self.reading is None else self.reading.metadata_of(topics)
+        return self.refresh(deadline, topics) if response is None else self._learn(response)
 
     def _ask_each_entrance(self, request: RequestMessage[ResponseT], deadline: Deadline) -> ResponseT:
         """Ask anew, and go on to the next bootstrap address while a broker closes the connection at the request."""

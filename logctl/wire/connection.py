@@ -167,7 +167,7 @@ class ClientConversation:
         self._peer = peer
         self._room = FrameRoom(limit_bytes, peer)
         self._last_id = 0
-        self._api_versions_version = API[API_VERSIONS].versions.highest
+        self.api_versions_version = API[API_VERSIONS].versions.highest
         self._last_metadata: dict[bool, tuple[int, bytes, Any]] = {}
         """Version, frame and response, by whether all topics were asked for. Polled metadata seldom changes."""
 
@@ -175,7 +175,7 @@ class ClientConversation:
         """Ask which APIs the broker serves, in the newest version that it may support."""
         name, version = self._software
         request = API[API_VERSIONS].request(client_software_name=name, client_software_version=version)
-        return self.send(request, self._api_versions_version)
+        return self.send(request, self.api_versions_version)
 
     def version_for(self, key: int, at_most: int | None = None) -> int:
         """The newest version of an API that both sides support. Raises NotOffered."""
@@ -244,7 +244,7 @@ class ClientConversation:
         offered = {entry.api_key: Versions(entry.min_version, entry.max_version) for entry in response.api_keys}
         if response.error_code == errors.UNSUPPORTED_VERSION and asked_in > 0:
             known = offered.get(API_VERSIONS, Versions(0, 0)).highest
-            self._api_versions_version = max(0, min(known, asked_in - 1))
+            self.api_versions_version = max(0, min(known, asked_in - 1))
         elif response.error_code:
             info = errors.describe(response.error_code)
             raise OperationFailed(f"{self._peer} refused to negotiate API versions: {info.name}: {info.meaning}")

@@ -65,21 +65,21 @@ def group_coordinator_faults(
 
     `leaders`: the leader of each partition. `skipped`: brokers whose failure the caller already reports.
     """
-    if description_of(cluster, deadline).fact(Trait.GROUP_HASH).obstacle:
-        return offline_coordinators(leaders)
     handover, backoff = deadline.at_most(min(_HANDOVER_S, deadline.left_s / 2)), Backoff()
-    while (faults := _probe(cluster, leaders, skipped, deadline)) and not handover.expired:
+    while (faults := probe_coordinators(cluster, leaders, skipped, deadline)) and not handover.expired:
         backoff.pause(handover)
         leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
     return offline_coordinators(leaders) | faults
 
 
-def _probe(
+def probe_coordinators(
     cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
 ) -> CoordinatorFaults:
-
+    """Ask each leader once, and return the partitions that it does not serve."""
     from logctl.client.admin.group_kinds import describe_classic_request
 
+    if description_of(cluster, deadline).fact(Trait.GROUP_HASH).obstacle:
+        return {}
     groups: dict[int, list[str]] = {}
     for number, leader in sorted(leaders.items()):
         if leader is not None and leader in cluster.brokers and leader not in skipped:

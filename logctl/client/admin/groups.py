@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.admin.group_kinds import (
@@ -13,6 +14,7 @@ from logctl.client.admin.group_kinds import (
     SHARE,
     STREAMS,
     Group,
+    GroupKind,
     classic_group,
     describe_classic_request,
 )
@@ -20,6 +22,7 @@ from logctl.client.capabilities import versions_request
 from logctl.client.connections import Gathered
 from logctl.client.coordinators import CoordinatorAnswers, Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
+from logctl.client.reading import all_together
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
@@ -99,18 +102,46 @@ def describe(
     failures: dict[str, LogctlError] = {}
     missed: list[str] = []
     unresolved = [name for name, listed in wanted.items() if listed is None]
+    ahead = _describe_ahead(coordinators, wanted, deadline)
     for kind in KINDS:
         of_kind = [name for name, listed in wanted.items() if listed is not None and listed.kind.lower() == kind.name]
         if not (of_kind or unresolved) or newest(coordinators.cluster, kind.api, deadline) < 0:
             missed += of_kind
             continue
-        answers = coordinators.ask([*of_kind, *unresolved], kind.request, kind.read, deadline, final=_NOT_OF_THIS_KIND)
-        for name, group in answers.found.items():
-            groups[name] = group._replace(coordinator=coordinators.of[name])
-        failures.update(answers.failures)
+        names, answers = [*of_kind, *unresolved], ahead.get(kind.name)
+        if answers is None or set(names).difference(*answers):
+            answers = _describe_as(kind, coordinators, names, deadline)
+        groups.update((name, answers.found[name]) for name in names if name in answers.found)
+        failures.update((name, answers.failures[name]) for name in names if name in answers.failures)
         # A group listed a moment ago may have changed its type since: then the other types are asked about it too.
-        unresolved = list(answers.refused)
+        unresolved = [name for name in names if name in answers.refused]
+    coordinators.of.update((name, group.coordinator) for name, group in groups.items())
     return GroupDescriptions(groups, failures, [*unresolved, *missed])
+
+
+def _describe_ahead(
+    coordinators: Coordinators, wanted: Mapping[str, GroupOverview | None], deadline: Deadline
+) -> dict[str, CoordinatorAnswers]:
+    """In a reading, use the APIs of all types together, and return the answers by type. A group of unknown type is
+    tried as the two common types."""
+    cluster, reads = coordinators.cluster, {}
+    if cluster.reading is None:
+        return {}
+    kinds = {name: (listed.kind.lower(),) if listed else (CONSUMER, CLASSIC) for name, listed in wanted.items()}
+    for kind in KINDS:
+        if (names := [name for name in wanted if kind.name in kinds[name]]) and newest(
+            cluster, kind.api, deadline
+        ) >= 0:
+            reads[kind.name] = partial(_describe_as, kind, coordinators.copy(), names, deadline)
+    return dict(zip(reads, all_together(cluster, reads.values()), strict=True))
+
+
+def _describe_as(
+    kind: GroupKind, coordinators: Coordinators, names: list[str], deadline: Deadline
+) -> CoordinatorAnswers:
+    answers = coordinators.ask(names, kind.request, kind.read, deadline, final=_NOT_OF_THIS_KIND)
+    groups = {name: group._replace(coordinator=coordinators.of[name]) for name, group in answers.found.items()}
+    return answers._replace(found=groups)
 
 
 def describe_classic(

@@ -17,6 +17,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.description import Trait
 from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
@@ -107,16 +108,20 @@ def describe_log_dirs(
     `topics` limits the replicas to these partitions. Raises OperationFailed if a named broker is not in the cluster,
     and a broker's failure if no broker answered.
     """
-    cluster.refresh(deadline)
+    cluster.lookup(deadline)
     wanted = sorted(set(brokers)) or sorted(cluster.brokers)
     for broker in wanted:
         if broker not in cluster.brokers:
             known = ", ".join(str(node) for node in sorted(cluster.brokers))
             raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
     need(cluster, "DescribeLogDirs", deadline)
-    log_dirs, failures = _log_dirs_and_failures(log_dirs_by_broker(cluster, dict.fromkeys(wanted, topics), deadline))
-    if not brokers:
-        failures.update(_not_serving(cluster, deadline))
+    gathered, not_serving = together(
+        cluster,
+        lambda: log_dirs_by_broker(cluster, dict.fromkeys(wanted, topics), deadline),
+        lambda: {} if brokers else _not_serving(cluster, deadline),
+    )
+    log_dirs, failures = _log_dirs_and_failures(gathered)
+    failures.update(not_serving)
     if not log_dirs and failures:
         raise next(iter(failures.values()))
     return Directories(log_dirs, failures, cluster.cluster_id, tuple(wanted))
