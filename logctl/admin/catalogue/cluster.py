@@ -187,6 +187,7 @@ def health(
     from logctl.admin.causes.remedy_flags import with_target_flags
     from logctl.admin.causes.services import HealthWithServices
     from logctl.admin.nodes.findings import HealthThresholds
+    from logctl.client.reading import one_reading
     from logctl.common.durations import parse_duration_s
 
     if not 0 < full <= 100:
@@ -196,10 +197,12 @@ def health(
     cause_monitor = CauseMonitor(monitor.broker_checks, limits)
 
     def look(now: Session) -> View:
-        report = _until_healthy(monitor, now) if wait else monitor.look(now)
+        with one_reading(now.cluster, unless=wait or now.watched):
+            report = _until_healthy(monitor, now) if wait else monitor.look(now)
+            causes = cause_monitor.causes(now, report)
         is_ok = _is_settled(report) if wait else report.verdict == "healthy"
         outcome: ReadOutcome = "ok" if is_ok else "pending" if wait else "failed"
-        item = health_item(report, monitor.checks, with_target_flags(cause_monitor.causes(now, report), now.target))
+        item = health_item(report, monitor.checks, with_target_flags(causes, now.target))
         denied = {found.check: found.obstacle for found in report.findings if found.missing_right and found.obstacle}
         unread = _unread(report, cause_monitor.evidence)
         errors = (denied if checks else {} if wait else unread) if outcome == "ok" else {}

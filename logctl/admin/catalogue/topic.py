@@ -287,14 +287,16 @@ def _descriptions(
 ) -> View:
     """The first page of topics has been asked for; the others are as they are read."""
     from logctl.admin.topics.topics import pages
+    from logctl.client.reading import one_reading
 
+    if usage is None and (faults or not session.shows_details):
+        usage = False
     following = pages(session.cluster, meant, session.deadline)
-    first = next(following)
-    failures: dict[str, LogctlError] = {**first.failures}
+    failures: dict[str, LogctlError] = {}
 
     def usage_of(page: FoundTopics) -> Mapping[str, TopicUsage]:
         """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
-        if not (usage or (usage is None and not faults and page is first and len(first.topics) <= _FEW_TOPICS)):
+        if not (usage or (usage is None and page is first and len(first.topics) <= _FEW_TOPICS)):
             return {}
         from logctl.admin.usage.topic_usage import topic_usage
 
@@ -303,10 +305,16 @@ def _descriptions(
         failures.update(missing if usage else {})
         return by_topic
 
+    with one_reading(session.cluster, unless=usage is False):
+        expects_usage = bool(meant.names) if usage is None else usage
+        first = _page_before_usage(session, meant, following) if expects_usage else next(following)
+        failures.update(first.failures)
+        first_usage = usage_of(first)
+
     def items() -> Iterator[DescribedTopic]:
         for page in chain([first], following):
             failures.update(page.failures)
-            by_topic = usage_of(page)
+            by_topic = first_usage if page is first else usage_of(page)
             for topic in page.topics:
                 if with_overrides and not topic.configs:
                     continue
@@ -320,6 +328,16 @@ def _descriptions(
         columns = (*view.nested.columns, *USAGE_COLUMNS)
         view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
     return view._replace(columns=with_moves(view.columns)) if first.moving else view
+
+
+def _page_before_usage(session: Session, meant: TopicSelection, pages: Iterator[FoundTopics]) -> FoundTopics:
+    """Return the next page, and meanwhile prepare for reading its usage."""
+    from logctl.admin.usage.topic_usage import prepare_usage
+    from logctl.client.reading import together
+
+    meant.check()
+    session.cluster.entrance(session.deadline)
+    return together(session.cluster, lambda: prepare_usage(session.cluster, session.deadline), lambda: next(pages))[1]
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from logctl.admin.causes.evidence import Backlog
+from logctl.admin.causes.evidence import Backlog, RetentionRules
+from logctl.admin.causes.retention import read_retention
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
@@ -40,6 +42,8 @@ class BacklogReader:
         self._monitor = LagMonitor(GroupSelection(), fetch_limit=_FETCH_LIMIT)
         self.failures: Mapping[str, LogctlError] = {}
         self.positions: object = None
+        self._monitor.read_meanwhile = self._read_retention_ahead
+        self._retention_ahead: dict[str, RetentionRules] = {}
 
     def read(self, cluster: Cluster, deadline: Deadline) -> GroupReadings:
         groups, self.failures, _ = self._monitor.look(cluster, deadline, of_faults=True)
@@ -56,6 +60,18 @@ class BacklogReader:
             },
             list(shares.values()),
         )
+
+    def retention(self, cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RetentionRules]:
+        """Return the retention of topics with a backlog in the last round."""
+        ahead = {topic: rules for topic, rules in self._retention_ahead.items() if topic in topics}
+        return ahead | read_retention(cluster, set(topics) - ahead.keys(), deadline)
+
+    def _read_retention_ahead(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> None:
+        self._retention_ahead = {}
+        if cluster.reading is not None:
+            topics = {entry.topic for lag in lags for entry in lag.partitions if entry.lag}
+            with suppress(LogctlError):
+                self._retention_ahead = read_retention(cluster, topics, deadline.at_most(deadline.left_s / 3))
 
     def skip(self) -> None:
         """Note a round in which the cluster did not answer, so that its time does not count as a stall."""

@@ -11,7 +11,7 @@ from logctl.admin.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.emergency_limits import EmergencyLimitReader
-from logctl.admin.causes.evidence import Evidence, RetentionRules
+from logctl.admin.causes.evidence import EmergencyLimits, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.causes.model import Cause
 from logctl.admin.causes.mutes import read_mutes
@@ -29,6 +29,7 @@ from logctl.admin.plugins import hooks
 from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
+from logctl.client.reading import together
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.idle_backoff import FOR_FIGURES
@@ -78,21 +79,17 @@ class CauseMonitor:
             self._log_dirs = view.log_dirs
             self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
-        if self._complete and not self._reuse.is_fresh("lag", view.taken_s):
-            self._read_groups(cluster, view, _share_of(session.deadline))
+        quota, limits = together(
+            cluster,
+            lambda: self._read_groups(cluster, view, _share_of(session.deadline)),
+            lambda: self._read_left_remedies(cluster, view, session.deadline),
+        )[1]
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
-        evidence = evidence._replace(is_single_run=not session.watched)
+        evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota, emergency_limits=limits)
         with self._reading("retention settings"):
             evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
-        if self._complete and not down_brokers(view) & view.brokers.keys():
-            with suppress(LogctlError):
-                quota = self._quotas.read(cluster, now_ms, _share_of(session.deadline))
-                evidence = evidence._replace(producer_quota=quota)
-            with suppress(LogctlError, OSError):
-                limits = self._emergency_limits.read(cluster, now_ms, _share_of(session.deadline))
-                evidence = evidence._replace(emergency_limits=limits)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
         try:
@@ -114,8 +111,22 @@ class CauseMonitor:
             if not isinstance(error, NotOffered):
                 self._unread[name] = error
 
+    def _read_left_remedies(
+        self, cluster: Cluster, view: ClusterView, deadline: Deadline
+    ) -> tuple[ProducerQuota | None, Mapping[str, EmergencyLimits]]:
+        """Return the quota and the retention limits that remedies for a filling volume have left in force."""
+        now_ms, quota = int(self._clock() * 1000), None
+        if self._complete and not down_brokers(view) & view.brokers.keys():
+            with suppress(LogctlError):
+                quota = self._quotas.read(cluster, now_ms, _share_of(deadline))
+            with suppress(LogctlError, OSError):
+                return quota, self._emergency_limits.read(cluster, now_ms, _share_of(deadline))
+        return quota, {}
+
     def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
+        if not self._complete or self._reuse.is_fresh("lag", view.taken_s):
+            return
         self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
         if silent := down_brokers(view) & view.brokers.keys():
             self._unread[_GROUPS] = view.silent[min(silent)]
@@ -131,7 +142,7 @@ class CauseMonitor:
                 backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)
             self._groups, self._has_groups = groups._replace(backlogs=backlogs), True
             topics = {entry.topic for backlog in backlogs for entry, _ in backlog.partitions}
-            self._retention = read_retention(cluster, topics, deadline)
+            self._retention = self._reader.retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
         positions = None if _GROUPS in self._unread else self._reader.positions
         self._reuse.keep_if_idle(

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
+from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import is_internal
@@ -253,10 +254,12 @@ def with_running_moves(cluster: Cluster, topics: Mapping[str, Topic], deadline: 
     return {name: topic.with_moves(moving) for name, topic in topics.items()}
 
 
+_TopicsAndFailures = tuple[dict[str, Topic], dict[str, LogctlError]]
+
+
 def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:
     """Return the brokers, and the topics and settings that `wants` names. Its `resources` need `observe`."""
-    metadata = cluster.refresh(deadline, wants.topics)
-    topics, failures = topics_of(cluster, metadata)
+    (metadata, (topics, failures)), ahead = _topics_and_settings(cluster, wants, deadline)
     types: dict[str, str] = {}
     if wants.configs and topics:
         types.update(_add_configs(cluster, topics, failures, deadline))
@@ -268,20 +271,43 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
 
             failures.update(pending_deletions(cluster, set(wants.topics) - {*topics, *failures}, deadline))
     there = [entity for entity in wants.settings if entity.kind != "topic" or entity.name in topics]
-    settings = _settings_of(cluster, there, failures, deadline) if there else {}
+    settings = _settings_of(cluster, there, ahead, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
     seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, types=types)
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 
+def _topics_and_settings(
+    cluster: Cluster, wants: SnapshotRequest, deadline: Deadline
+) -> tuple[tuple[Metadata, _TopicsAndFailures], Gathered[Entity, list[Config]] | None]:
+    """Read the metadata, and in the same round trip the wanted settings if all belong to topics."""
+
+    def read_topics() -> tuple[Metadata, _TopicsAndFailures]:
+        metadata = cluster.lookup(deadline, wants.topics)
+        return metadata, topics_of(cluster, metadata)
+
+    if {entity.kind for entity in wants.settings} != {"topic"}:
+        return read_topics(), None
+    from logctl.client.admin.configs import describe_each
+    from logctl.client.reading import one_reading, together
+
+    cluster.entrance(deadline)
+    with one_reading(cluster):
+        return together(cluster, read_topics, lambda: describe_each(cluster, wants.settings, deadline))
+
+
 def _settings_of(
-    cluster: Cluster, entities: Iterable[Entity], failures: dict[str, LogctlError], deadline: Deadline
+    cluster: Cluster,
+    entities: list[Entity],
+    ahead: Gathered[Entity, list[Config]] | None,
+    failures: dict[str, LogctlError],
+    deadline: Deadline,
 ) -> dict[Entity, tuple[Config, ...]]:
     from logctl.client.admin.configs import describe_each
 
-    described = describe_each(cluster, entities, deadline)
-    failures.update({entity.name: error for entity, error in described.missing.items()})
-    return {entity: tuple(configs) for entity, configs in described.answers.items()}
+    answers, missing = ahead or describe_each(cluster, entities, deadline)
+    failures.update({entity.name: missing[entity] for entity in entities if entity in missing})
+    return {entity: tuple(answers[entity]) for entity in entities if entity in answers}
 
 
 def topics_of(cluster: Cluster, metadata: Metadata) -> tuple[dict[str, Topic], dict[str, LogctlError]]:

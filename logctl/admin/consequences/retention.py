@@ -28,10 +28,12 @@ from logctl.admin.topics.segment_size import effective_segment_bytes
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, leaders_of
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition, list_offsets, ranges
+from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.tier.names import TOPIC_SWITCH
@@ -63,6 +65,14 @@ def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     harmless = {resource for step in plan.steps if step.risk is Risk.SAFE for resource in step.about}
     harmless -= {resource for step in plan.steps if step.risk is not Risk.SAFE for resource in step.about}
     plan = plan._replace(changes=tuple(change for change in plan.changes if change.resource not in harmless))
+    if any(change.before and change.after for change in plan.changes):
+        with one_reading(session.cluster):
+            connect_ahead(session.cluster)
+            consequences = list(_deletions(plan, session))
+        yield from consequences
+
+
+def _deletions(plan: Plan, session: Session) -> Iterator[Consequence]:
     wanted = _new_limits(plan, "", session)
     assessed = list(wanted)[:_TOPICS_ASSESSED]
     positions = GroupPositions(session, assessed)
@@ -109,10 +119,10 @@ def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield unknown(f"what the new local retention removes of {listed(rest)} was not estimated", topics=rest)
     for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
         try:
-            settings = _settings(cluster, topic, deadline)
-            sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, settings, deadline)
+            settings, sizes, segment_bytes = _logs(cluster, topic, deadline)
+            tiered = _remote_parts(cluster, topic, settings, deadline)
             starts = {place: partition.local_start_offset or 0 for place, partition in tiered.items()}
-            cuts = _cuts(cluster, topic, limits, sizes, starts, deadline).values()
+            cuts = _cuts(cluster, segment_bytes, limits, sizes, starts, deadline).values()
         except LogctlError as error:
             yield unknown(f"topic {topic}: cannot estimate how much data the local retention removes ({error.message})")
             continue
@@ -204,9 +214,8 @@ def deletion_by_limits(
 ) -> Consequence:
     """Estimate what the limits delete. They are those of the whole log, with its remote part."""
     cluster, deadline = session.cluster, session.deadline
-    settings = _settings(cluster, topic, deadline)
     try:
-        sizes = _sizes(cluster, topic, deadline)
+        settings, sizes, segment_bytes = _logs(cluster, topic, deadline)
     except (AccessDenied, NotOffered):
         if "retention.bytes" in limits:
             raise
@@ -220,7 +229,7 @@ def deletion_by_limits(
     # Compaction leaves offsets without records, also between the log start offset and the first record.
     is_compacted = "compact" in settings.get(_POLICY, "")
     starts = list_offsets(cluster, dict.fromkeys(sizes, 0), False, deadline) if is_compacted else {}
-    cuts = _cuts(cluster, topic, limits, whole if has_sizes else dict.fromkeys(sizes, 1), starts, deadline)
+    cuts = _cuts(cluster, segment_bytes, limits, whole if has_sizes else dict.fromkeys(sizes, 1), starts, deadline)
     records = sum(cut.offset - cut.first for cut in cuts.values())
     lost_bytes = sum(cut.deleted_bytes for cut in cuts.values()) if has_sizes else None
     held = f"topic {topic} holds {size_text(sum(whole.values()))}"
@@ -270,18 +279,21 @@ def _awaiting_text(size_bytes: int) -> str:
 
 def _cuts(
     cluster: Cluster,
-    topic: str,
+    segment_bytes: int,
     limits: Mapping[str, int],
     sizes: Mapping[TopicPartition, int],
     starts: Mapping[TopicPartition, int],
     deadline: Deadline,
 ) -> dict[TopicPartition, _Cut]:
     """`sizes`: of the records from `starts` on, or from the first offset."""
-    segment_bytes, held = _segment_bytes(cluster, topic, deadline), ranges(cluster, list(sizes), False, deadline)
-    kept: Mapping[TopicPartition, int] = {}
+    oldest_ms: dict[TopicPartition, int] = {}
     if "retention.ms" in limits:
-        oldest_ms = max(0, int(time.time() * 1000) - limits["retention.ms"])
-        kept = list_offsets(cluster, dict.fromkeys(sizes, oldest_ms), False, deadline)
+        oldest_ms = dict.fromkeys(sizes, max(0, int(time.time() * 1000) - limits["retention.ms"]))
+    held, kept = together(
+        cluster,
+        lambda: ranges(cluster, list(sizes), False, deadline),
+        lambda: list_offsets(cluster, oldest_ms, False, deadline),
+    )
     cuts = {}
     for place, size_bytes in sizes.items():
         first = max(held[place].first, starts.get(place, 0))
@@ -297,16 +309,20 @@ def _cuts(
     return cuts
 
 
-def _sizes(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, int]:
-    """Of the largest replica of each partition."""
-    described = cluster.refresh(deadline, [topic]).topics
-    numbers = [entry.partition_index for found in described for entry in found.partitions]
+def _logs(cluster: Cluster, topic: str, deadline: Deadline) -> tuple[dict[str, str], dict[TopicPartition, int], int]:
+    """Return the topic's settings, the size of each partition's largest replica, and the effective segment size."""
+    names = sorted({topic, OFFSETS_TOPIC})  # the groups may be read next
+    settings, metadata = together(
+        cluster, lambda: _settings(cluster, topic, deadline), lambda: cluster.lookup(deadline, names)
+    )
+    numbers = list(leaders_of(metadata, topic))
     directories = describe_log_dirs(cluster, deadline, topics={topic: numbers})
     replicas = [replica for directory in directories.found for replica in directory.replicas if replica.topic == topic]
     if len({replica.partition for replica in replicas}) < len(numbers):
         raise LogctlError("the brokers did not report the size of every partition")
     replicas.sort(key=lambda replica: replica.size_bytes)
-    return {(topic, replica.partition): replica.size_bytes for replica in replicas}
+    segment_bytes = effective_segment_bytes(cluster, int(settings.get("segment.bytes") or 1 << 30), directories.found)
+    return settings, {(topic, replica.partition): replica.size_bytes for replica in replicas}, segment_bytes
 
 
 def _remote_parts(
@@ -314,12 +330,6 @@ def _remote_parts(
 ) -> dict[TopicPartition, PartitionTier]:
     """No request about tiered storage is sent for a topic that is not tiered."""
     return remote_parts(cluster, [topic], deadline) if is_true(settings.get(TOPIC_SWITCH)) else {}
-
-
-def _segment_bytes(cluster: Cluster, topic: str, deadline: Deadline) -> int:
-    segment_bytes = int(_settings(cluster, topic, deadline).get("segment.bytes") or 1 << 30)
-    directories = describe_log_dirs(cluster, deadline, topics={topic: [0]}).found
-    return effective_segment_bytes(cluster, segment_bytes, directories)
 
 
 def _settings(cluster: Cluster, topic: str, deadline: Deadline) -> dict[str, str]:

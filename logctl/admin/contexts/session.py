@@ -54,7 +54,8 @@ class Session(NamedTuple):
     `context`: the name of the context in force, None without one; `guard`: what it requires before a change (none,
     confirm, type-name or read-only); `expected_cluster_id`: the cluster it was made for. `target` has the flags,
     `connection_settings` the connection made from them. `watched`: the command repeats its listing (--watch).
-    `on_terminal`: a person reads the listing, as a table.
+    `on_terminal`: a person reads the listing, as a table. `shows_details`: the output has room for the optional details
+    of a nested listing, which CSV and a table for scripts have not.
     """
 
     cluster: Cluster
@@ -69,6 +70,7 @@ class Session(NamedTuple):
     front_end: FrontEnd = SILENT
     watched: bool = False
     on_terminal: bool = False
+    shows_details: bool = True
 
     def ask(self, purpose: str) -> str:
         """What the operator types without it being shown. Raises UsageError where nothing can be asked."""

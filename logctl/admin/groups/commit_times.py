@@ -10,16 +10,18 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import pairwise
 from statistics import median_low
 from typing import Final, NamedTuple
 
 from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.admin.partition_offsets import edges, spots_at
+from logctl.client.admin.partition_offsets import OffsetAndTimestamp, edges, spots_at
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.description import Trait, description_of
 from logctl.client.positions import TopicPartition
+from logctl.client.reading import all_together, together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.wire.offsets_topic import partition_for
@@ -65,8 +67,7 @@ def recent_commits(cluster: Cluster, groups: Collection[str], deadline: Deadline
     by_group: dict[str, RecentCommits] = {}
     with suppress(LogctlError):
         by_number = _by_partition(cluster, groups, deadline)
-        held = _held(cluster, by_number, deadline)
-        spots = spots_at(cluster, held, since_ms, False, deadline).found
+        held, spots = _held_and_spots(cluster, by_number, since_ms, deadline)
         begins = {at: held[at][1] if spot.offset < 0 else spot.offset for at, spot in spots.items()}
         spans = {at: Span(max(begins[at], held[at][1] - _RECORDS_READ), held[at][1], _RECORDS_READ) for at in begins}
         samples = glance(cluster, spans, deadline).found
@@ -122,7 +123,7 @@ def summary_of(
 
 def _by_partition(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[int, set[str]]:
     """Return the groups that each partition may hold."""
-    count = sum(len(topic.partitions) for topic in cluster.refresh(deadline, [OFFSETS_TOPIC]).topics)
+    count = sum(len(topic.partitions) for topic in cluster.lookup(deadline, [OFFSETS_TOPIC]).topics)
     if count and not description_of(cluster, deadline).fact(Trait.GROUP_HASH).is_offered:
         stores_commits = any(end for _, end in _held(cluster, range(count), deadline).values())
         return {number: set(groups) for number in range(count) if stores_commits}
@@ -143,6 +144,21 @@ def _held(cluster: Cluster, numbers: Collection[int], deadline: Deadline) -> dic
     offsets = edges(cluster, {OFFSETS_TOPIC: list(numbers)}, deadline)
     pairs = enumerate(zip(offsets.first.of(OFFSETS_TOPIC), offsets.stable.of(OFFSETS_TOPIC), strict=False))
     return {(OFFSETS_TOPIC, n): (first, end) for n, (first, end) in pairs if first is not None and end is not None}
+
+
+def _held_and_spots(
+    cluster: Cluster, numbers: Collection[int], since_ms: int, deadline: Deadline
+) -> tuple[dict[TopicPartition, tuple[int, int]], dict[TopicPartition, OffsetAndTimestamp]]:
+    """Return the result of `_held`, and the offsets of those partitions at a time. The search is retried while a leader
+    fails, so a search that is sent ahead gets only a part of the time."""
+    places = [(OFFSETS_TOPIC, number) for number in numbers] if cluster.reading else []
+    held, spots = together(
+        cluster,
+        lambda: _held(cluster, numbers, deadline),
+        lambda: spots_at(cluster, places, since_ms, False, deadline.at_most(deadline.left_s / 4)).found,
+    )
+    spots |= spots_at(cluster, [at for at in held if at not in spots], since_ms, False, deadline).found
+    return held, {at: spot for at, spot in spots.items() if at in held}
 
 
 class GroupActivity(NamedTuple):
@@ -171,13 +187,17 @@ def group_activity(
         spans = {at: Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ) for at, (first, end) in held.items()}
         for at, spot in spots.items():
             spans[at] = Span(held[at][1] if spot.offset < 0 else spot.offset, held[at][1], _RECORDS_AT_ONCE)
-        for at, span in sorted(spans.items(), key=lambda item: item[1].end - item[1].offset):
+
+        def search(at: TopicPartition, span: Span) -> None:
             while sample := glance(cluster, {at: span}, deadline).found.get(at):
                 _add_activity(activity, sample.records, by_number[at[1]])
                 if len(sample.records) < span.limit:
-                    read += [at[1]] if at in spots else []
+                    read.extend([at[1]] if at in spots else [])
                     break
                 span = span._replace(offset=sample.records[-1].offset + 1)
+
+        shortest_first = sorted(spans.items(), key=lambda item: item[1].end - item[1].offset)
+        all_together(cluster, (partial(search, at, span) for at, span in shortest_first))
     return activity._replace(searched=_searched(by_number, read))
 
 

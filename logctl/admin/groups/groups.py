@@ -10,12 +10,14 @@ from logctl.client.admin.coordinator_faults import (
     group_coordinator_faults,
     leaders_of,
     listing_failures,
+    probe_coordinators,
 )
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import GroupOverview, describe, list_broker_groups
 from logctl.client.coordinators import GROUP, Coordinators, find_coordinators
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import near_names
+from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
@@ -56,8 +58,14 @@ class FoundGroups(NamedTuple):
 def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
     """Return the groups selected. Brokers and coordinators whose groups are missing are named among the failures.
     Raises when no broker answers."""
-    leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
-    listing = served_groups(cluster, selection, deadline)
+    leaders = leaders_of(cluster.lookup(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
+    listing, is_loaded = together(
+        cluster,
+        lambda: served_groups(cluster, selection, deadline),
+        lambda: cluster.reading is not None and not probe_coordinators(cluster, leaders, (), deadline),
+    )
+    if is_loaded and None not in leaders.values():
+        return listing
     failed = [broker for broker in cluster.brokers if f"broker {broker}" in listing.failures]
     faults = group_coordinator_faults(cluster, leaders, failed, deadline)
     listing.failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))
@@ -67,7 +75,7 @@ def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline)
 def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
     """Return the groups selected, of every broker; a broker that does not answer is named among the failures. Raises
     when none does."""
-    pending = set(cluster.refresh(deadline).brokers)
+    pending = set(cluster.lookup(deadline).brokers)
     groups: dict[str, list[GroupOverview]] = {}
     failures: dict[str, LogctlError] = {}
     existing: set[str] = set()

@@ -41,7 +41,7 @@ def with_whole_topics(
     lacking = [_incomplete_topics(lag, counts, topics) for lag in lags]
     names = sorted({topic for of_group in lacking for topic in of_group})
     if names:
-        counts = Counter({topic.name: len(topic.partitions) for topic in cluster.refresh(deadline, names).topics})
+        counts = Counter({topic.name: len(topic.partitions) for topic in cluster.lookup(deadline, names).topics})
     absent = [_absent(lag, of_group, counts) for lag, of_group in zip(lags, lacking, strict=True)]
     wanted: dict[str, set[int]] = {}
     for places in absent:

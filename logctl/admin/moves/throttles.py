@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
+from logctl.client.reading import together
 from logctl.client.routing import Cluster
 
 RATES: Final = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
@@ -47,7 +48,12 @@ NO_THROTTLES: Final = Throttles({}, {}, {})
 def replication_throttles(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> Throttles:
     """The throttles on all brokers and on these topics. What a broker does not answer is left out; raises LogctlError
     when no broker answers."""
-    described = describe_each(cluster, [Entity("broker", str(one)) for one in sorted(cluster.brokers)], deadline, RATES)
+    running = [Entity("broker", str(broker)) for broker in sorted(cluster.brokers)]
+    described, named = together(
+        cluster,
+        lambda: describe_each(cluster, running, deadline, RATES),
+        lambda: describe_each(cluster, [Entity("topic", topic) for topic in topics], deadline, REPLICAS),
+    )
     if described.missing and not described.answers:
         raise next(iter(described.missing.values()))
     brokers: dict[int, dict[str, int]] = {}
@@ -57,7 +63,6 @@ def replication_throttles(cluster: Cluster, topics: Iterable[str], deadline: Dea
         if rates:
             brokers[int(entity.name)] = rates
         every_broker |= {one.name: int(one.value) for one in configs if one.source == _EVERY_BROKER and one.value}
-    named = describe_each(cluster, [Entity("topic", topic) for topic in topics], deadline, REPLICAS)
     throttled = {
         entity.name: tuple(one.name for one in configs if one.is_set and one.value)
         for entity, configs in named.answers.items()

@@ -25,7 +25,7 @@ A `ClusterView` is put together from parts, each of which costs a request or one
 
 `look` asks for the parts that are wanted. A part that could not be had is in `unseen` with its reason, a broker that
 did not answer in `silent`; nothing is left out without a reason. No part may use up the whole deadline: a broker that
-does not answer takes a few seconds.
+does not answer takes a few seconds. A single run reads most parts together (parts_ahead.py).
 
 With `reuse`, a view takes over those parts of the `earlier` view that change slowly and cost much, unless brokers have
 come or gone, replicas are moving, or the part showed a fault that the operator may be fixing.
@@ -45,6 +45,7 @@ from logctl.admin.moves.reassignments import partitions_now
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
+from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
@@ -217,7 +218,9 @@ def look(
     unseen: dict[str, LogctlError] = {}
     reuse = reuse or Reuse()
     of_brokers = deadline.at_most(deadline.left_s * _BROKERS_SHARE) if "quorum" in wanted else deadline
-    for part in (part for part in _ASKS if part in wanted):
+    readers = {part: read for part, read in _ASKS.items() if part in wanted}
+    ahead = PartsAhead(readers)
+    for part in readers:
         fields, factor = _REUSED.get(part, ("", 0))
         if earlier is not None and reuse.is_fresh(part, view.taken_s) and _still_holds(part, earlier, view):
             view = view._replace(**{field: getattr(earlier, field) for field in fields.split()})
@@ -227,7 +230,7 @@ def look(
         before_bytes = cluster.client.traffic_bytes
         try:
             with reuse.reading(part, view.taken_s, factor):
-                view = _ASKS[part](cluster, view, limit)
+                view = ahead.add(part, cluster, view, limit)
         except LogctlError as error:
             unseen[part] = error
             if unanswered(error) and limit.timeout_s < _CONCLUSIVE_S:
@@ -236,6 +239,8 @@ def look(
             read_bytes = cluster.client.traffic_bytes - before_bytes
             budget = FOR_SETTINGS if factor == _SETTINGS_REUSE else FOR_FIGURES
             reuse.keep_if_idle(part, view.taken_s, _idle_state(part, view), read_bytes, budget)
+        if part == "log_dirs" and not any(map(unanswered, view.silent.values())):
+            ahead.read_rest(cluster, view, deadline)
     view = view._replace(unseen=unseen)
     if "moves" in unseen and earlier is not None:
         view = view._replace(moves=_unchanged_moves(earlier, view))
@@ -496,7 +501,7 @@ def _with_tiers(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clus
     return view._replace(tiers={**dict.fromkeys(refused), **tiered})
 
 
-_ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]] = {
+_ASKS: Final[dict[str, PartReader]] = {
     "min_isr": _with_min_isr,
     "log_dirs": _with_log_dirs,
     "coordinators": _with_coordinators,

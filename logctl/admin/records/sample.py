@@ -86,6 +86,11 @@ class _Open:
     def done(self) -> bool:
         return len(self.records) >= self.span.limit or self.reached >= self.span.end
 
+    def result(self) -> SampledRecords:
+        return SampledRecords(
+            tuple(self.records[: self.span.limit]), self.reached, self.transactional, self.record_bytes
+        )
+
 
 def glance(
     cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline, *, single_rounds: int = 0
@@ -98,10 +103,7 @@ def glance(
     patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
     while True:
         for place in [place for place, sample in pending.items() if sample.done]:
-            sample = pending.pop(place)
-            seen.found[place] = SampledRecords(
-                tuple(sample.records[: sample.span.limit]), sample.reached, sample.transactional, sample.record_bytes
-            )
+            seen.found[place] = pending.pop(place).result()
         if not pending or deadline.expired:
             break
         before = {place: (sample.reached, sample.bytes) for place, sample in pending.items()}
@@ -127,6 +129,19 @@ def glance(
         late = DeadlineExceeded(f"{_where(place)} was not read before the timeout")
         seen.failures[place] = trouble.get(place) or late
     return seen
+
+
+def first_batches(
+    cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline
+) -> dict[TopicPartition, SampledRecords]:
+    """Return the samples that the first batch completes, or the second, since the first may be a transaction marker.
+    `wanted` has one partition of each leader. A failure is neither retried nor reported."""
+    pending = {place: _Open(span) for place, span in wanted.items()}
+    for _ in range(2):
+        cursors = [FetchCursor(at, sample.reached, max_bytes=1) for at, sample in pending.items() if not sample.done]
+        if not cursors or _round(cluster, cursors, pending, SampledPartitions({}, {}), deadline):
+            break
+    return {place: sample.result() for place, sample in pending.items() if sample.done}
 
 
 def sampled_bytes(cluster_id: str | None, broker: int) -> dict[str, int]:

@@ -137,7 +137,7 @@ def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> li
 
 
 def _existing(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:
-    described = cluster.refresh(deadline, topics or None).topics
+    described = cluster.lookup(deadline, topics or None).topics
     missing = [topic.name for topic in described if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]
     if missing:
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])

@@ -69,7 +69,7 @@ class FigureMeter:
         return [self._samples[name].figures for name in topics if name in self._samples]
 
     def _read(self, cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> None:
-        described = cluster.refresh(deadline, topics).topics
+        described = cluster.lookup(deadline, topics).topics
         counts = {topic.name: len(topic.partitions) for topic in described if topic.partitions}
         offsets = edges(cluster, {name: range(count) for name, count in counts.items()}, deadline)
         now_s = self._clock()

@@ -18,12 +18,15 @@ from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import ReadingGroup, TopicUsage
 from logctl.admin.usage.topic_readers import members_by_topic
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.group_kinds import topics_read
 from logctl.client.deadline import Deadline
+from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 _COMMITS_TIMEOUT_S: Final = 2.0
+_TIME_SHARE: Final = 2 / 3
 _NAMED_AT_MOST: Final = 100
 """The sizes of more topics are requested without their names."""
 
@@ -36,33 +39,61 @@ class FoundUsage(NamedTuple):
     failures: dict[str, LogctlError]
 
 
+def prepare_usage(cluster: Cluster, deadline: Deadline) -> None:
+    """Get the metadata and the connections that `topic_usage` will need in this reading, whatever the topics are."""
+    with suppress(LogctlError):
+        cluster.lookup(deadline, [OFFSETS_TOPIC])
+        connect_ahead(cluster)
+
+
 def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -> FoundUsage:
-    """Return the usage of each topic. Each step gets a share of the time, and what a step cannot read is unknown."""
-    names, failures = [topic.name for topic in topics], {}
+    """Return the usage of each topic. What cannot be read within a share of the time is unknown."""
+    names = [topic.name for topic in topics]
     if not names:
         return FoundUsage({}, {})
-    meter, figures = FigureMeter(last_writes=last_writes), {}
-    try:
-        figures = {entry.name: entry for entry in meter.look(cluster, names, deadline.at_most(deadline.left_s / 2))}
-        failures.update(meter.failures)
-    except LogctlError as error:
-        failures["offsets"] = error
-    readers, group_failures = _readers(cluster, topics, deadline.at_most(deadline.left_s / 2))
-    owners: dict[str, ApplicationTopic] = {}
-    try:
-        owners = application_topics(cluster, names, deadline.at_most(deadline.left_s / 2))
-    except LogctlError as error:
-        group_failures["applications"] = error
-    sizes: dict[str, int | None] = {}
-    with suppress(LogctlError):
-        selection = TopicSelection(tuple(names) if len(names) <= _NAMED_AT_MOST else (), missing_ok=True)
-        sized = topic_sizes(cluster, selection, deadline.at_most(deadline.left_s / 2)).topics
-        sizes = {topic.name: topic.total_bytes for topic in sized}
+    share = deadline.at_most(deadline.left_s * _TIME_SHARE)
+    with one_reading(cluster):
+        connect_ahead(cluster)
+        of_records, of_groups, of_applications = together(
+            cluster,
+            lambda: _figures(cluster, names, share),
+            lambda: _readers(cluster, topics, share),
+            lambda: _owners(cluster, names, share),
+        )
+        sizes = _sizes(cluster, names, deadline.at_most(deadline.left_s / 2))  # last: a slow disk delays later answers
+    (figures, failures), (readers, group_failures), (owners, owner_failures) = of_records, of_groups, of_applications
+    group_failures |= owner_failures
     by_topic = {
         name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), not group_failures, owners.get(name))
         for name in names
     }
     return FoundUsage(by_topic, failures | group_failures)
+
+
+def _figures(
+    cluster: Cluster, names: list[str], deadline: Deadline
+) -> tuple[dict[str, TopicFigures], dict[str, LogctlError]]:
+    meter = FigureMeter(last_writes=last_writes)
+    try:
+        return {entry.name: entry for entry in meter.look(cluster, names, deadline)}, meter.failures
+    except LogctlError as error:
+        return {}, {"offsets": error}
+
+
+def _owners(
+    cluster: Cluster, names: list[str], deadline: Deadline
+) -> tuple[dict[str, ApplicationTopic], dict[str, LogctlError]]:
+    try:
+        return application_topics(cluster, names, deadline), {}
+    except LogctlError as error:
+        return {}, {"applications": error}
+
+
+def _sizes(cluster: Cluster, names: list[str], deadline: Deadline) -> dict[str, int | None]:
+    selection = TopicSelection(tuple(names) if len(names) <= _NAMED_AT_MOST else (), missing_ok=True)
+    with suppress(LogctlError):
+        return {topic.name: topic.total_bytes for topic in topic_sizes(cluster, selection, deadline).topics}
+    return {}
 
 
 def _usage(
@@ -93,10 +124,13 @@ def _readers(
 ) -> tuple[dict[str, list[ReadingGroup]], dict[str, LogctlError]]:
     counts = {topic.name: len(topic.partitions) for topic in topics}
     try:
-        lags = lag_of_groups(
-            cluster, GroupSelection(), deadline, times=False, without_markers=True, topics=list(counts)
+        lags, hidden = together(
+            cluster,
+            lambda: lag_of_groups(
+                cluster, GroupSelection(), deadline, times=False, without_markers=True, topics=list(counts)
+            ),
+            lambda: hidden_groups(cluster, deadline),
         )
-        failures = lags.failures | hidden_groups(cluster, deadline)
     except LogctlError as error:
         return {}, {"groups": error}
     by_topic: dict[str, list[ReadingGroup]] = {}
@@ -121,7 +155,7 @@ def _readers(
     commits_ms = group_activity(cluster, groups, deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
     for topic, reader in resting:
         reader["last_commit_ms"] = commits_ms.get((reader["group"], topic))
-    return by_topic, failures
+    return by_topic, lags.failures | hidden
 
 
 def _is_at_end(entry: PartitionLag) -> bool:

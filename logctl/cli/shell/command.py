@@ -150,6 +150,7 @@ def _listing(
 
         layout = _layout(common)
         with connected(target_of(common), common["timeout"]) as session:
+            session = session._replace(shows_details=output.shows_details(layout))
             if common.get("watch"):
                 from logctl.cli.shell.watch import watch
 

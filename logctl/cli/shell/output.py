@@ -158,9 +158,16 @@ def _in_order(items: Iterable[Mapping[str, Any]], column: Column, descending: bo
     return [item for _, item in known] + unknown
 
 
+def shows_details(layout: Layout) -> bool:
+    """Return whether the output includes those details of a nested listing that no option has asked for."""
+    if layout.form in (Format.TABLE, Format.WIDE):
+        return layout.headers and sys.stdout.isatty()
+    return layout.form in (Format.JSON, Format.YAML)
+
+
 def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None] | None) -> Iterator[str]:
     columns = _chosen(view, layout)
-    details = nested.details if nested.always_details or (layout.headers and sys.stdout.isatty()) else None
+    details = nested.details if nested.always_details or shows_details(layout) else None
     for item in view.items:
         is_plain = layout.form is Format.TABLE and not layout.columns and not layout.sort
         if nested.brief and is_plain and layout.headers and sys.stdout.isatty() and (brief := nested.brief(item)):

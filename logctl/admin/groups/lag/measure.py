@@ -28,15 +28,17 @@ from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses, repartition_topics
 from logctl.admin.topics.streams_ownership import is_purged_by
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
 from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
 from logctl.client.admin.partition_offsets import Edges, edges
 from logctl.client.admin.share_windows import NO_REPORT, GivenUp, ReportedWindow, ShareReport, share_reports
 from logctl.client.capabilities import lacking
-from logctl.client.coordinators import Coordinators, newest
+from logctl.client.coordinators import CoordinatorAnswers, Coordinators, newest
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.reading import connect_ahead, together
 from logctl.client.routing import Cluster, Metadata, refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
@@ -199,11 +201,14 @@ def lag_of_groups(
     the named groups exists.
     """
     coordinators = Coordinators(cluster)
-    groups, failures = _groups(coordinators, selection, deadline)
+    if cluster.reading is not None:
+        cluster.lookup(deadline, sorted({OFFSETS_TOPIC, *(topics or ())}))
+        connect_ahead(cluster)
+    selected, failures = meant(coordinators, selection, deadline)
     metadata = _TopicMetadata(cluster, failures, deadline)
     if topics is not None:
         metadata.restrict(topics)
-    positions = positions_of(coordinators, groups, failures, deadline, metadata)
+    groups, positions = _groups_and_positions(coordinators, selected, failures, metadata, deadline)
     readers = {name: owners_of(groups[name]) for name in positions}
     if topics is not None:
         positions, readers = _of_topics(positions, readers, set(topics))
@@ -233,10 +238,33 @@ def lag_of_groups(
     return FoundGroups(lags, failures, cluster.cluster_id)
 
 
+def _groups_and_positions(
+    coordinators: Coordinators,
+    wanted: Mapping[str, GroupOverview | None],
+    failures: dict[str, LogctlError],
+    metadata: _TopicMetadata,
+    deadline: Deadline,
+) -> tuple[dict[str, Group], dict[str, Entries]]:
+    """Describe the groups and fetch their positions. A reading asks for the commits before it has the groups' types."""
+    if coordinators.cluster.reading is None:
+        groups, fetched = _groups(coordinators, wanted, failures, deadline), None
+    else:
+        coordinators.locate(wanted, deadline)
+        names = [name for name, listed in wanted.items() if listed is None or listed.kind.lower() != SHARE]
+        groups, fetched = together(
+            coordinators.cluster,
+            lambda: _groups(coordinators, wanted, failures, deadline),
+            lambda: fetch_entries(coordinators.copy(), names, deadline, needed=metadata.partitions or ()),
+        )
+    return groups, positions_of(coordinators, groups, failures, deadline, metadata, fetched)
+
+
 def _groups(
-    coordinators: Coordinators, selection: GroupSelection, deadline: Deadline
-) -> tuple[dict[str, Group], dict[str, LogctlError]]:
-    wanted, failures = meant(coordinators, selection, deadline)
+    coordinators: Coordinators,
+    wanted: Mapping[str, GroupOverview | None],
+    failures: dict[str, LogctlError],
+    deadline: Deadline,
+) -> dict[str, Group]:
     described = describe_listed(coordinators, wanted, deadline)
     failures.update(described.failures)
     if described.unknown:
@@ -249,7 +277,7 @@ def _groups(
                 if len(wanted) == 1
                 else OperationFailed(f"the following groups do not exist: {', '.join(described.unknown)}", first.hint)
             )
-    return described.groups, failures
+    return described.groups
 
 
 def describe_listed(
@@ -307,16 +335,18 @@ def positions_of(
     failures: dict[str, LogctlError],
     deadline: Deadline,
     metadata: _TopicMetadata | None = None,
+    fetched: CoordinatorAnswers | None = None,
 ) -> dict[str, Entries]:
     """Fetch the committed offsets, or a share group's start offsets, as response entries by group and topic. Errors are
-    added to `failures`."""
+    added to `failures`. `fetched`: the commits, if they were fetched ahead."""
     cluster = coordinators.cluster
     shares = [name for name, group in groups.items() if group.kind == SHARE]
     others = [name for name, group in groups.items() if group.kind != SHARE]
     metadata = metadata or _TopicMetadata(cluster, failures, deadline)
-    fetched = fetch_entries(coordinators, others, deadline, needed=metadata.partitions or ())
-    failures.update(fetched.failures)
-    positions = _named(cluster, fetched.found, metadata)
+    if fetched is None or set(others).difference(*fetched):
+        fetched = fetch_entries(coordinators, others, deadline, needed=metadata.partitions or ())
+    failures.update((name, fetched.failures[name]) for name in others if name in fetched.failures)
+    positions = _named(cluster, {name: fetched.found[name] for name in others if name in fetched.found}, metadata)
     if shares and newest(cluster, "DescribeShareGroupOffsets", deadline) < 0:
         failures.update(dict.fromkeys(shares, lacking("DescribeShareGroupOffsets")))
     elif shares:
@@ -337,14 +367,14 @@ class _TopicMetadata:
 
     def restrict(self, names: Iterable[str]) -> None:
         """Ask for these topics now, and later for no identifier of another topic."""
-        topics = [topic for topic in self._cluster.refresh(self._deadline, sorted(names)).topics if topic.partitions]
+        topics = [topic for topic in self._cluster.lookup(self._deadline, sorted(names)).topics if topic.partitions]
         self._names.update(topic.name for topic in topics)
         self.partitions = [(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions]
 
     def topics(self, names: Iterable[str]) -> None:
         unknown = sorted(set(names) - self._names)
         if unknown:
-            self._take(self._cluster.refresh(self._deadline, unknown))
+            self._take(self._cluster.lookup(self._deadline, unknown))
 
     def ids(self, ids: Iterable[bytes]) -> None:
         self._take(self._cluster.refresh(self._deadline, (), sorted(ids)))

@@ -13,8 +13,9 @@ from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.quotas import QuotaTracker
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
-from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.reading import together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
@@ -43,6 +44,8 @@ class LagMonitor:
         """The groups that are not stopped while they have no members."""
         self.is_watcher = False
         """Further samples will follow, so the first sample gives no verdict that needs confirmation."""
+        self.read_meanwhile: Callable[[Cluster, Sequence[GroupLag], Deadline], None] = lambda *_: None
+        """A caller's read that needs only the offsets of a sample. It runs together with the fetches of records."""
         self._quotas, self._has_quotas = QuotaTracker(), False
         self._next_probe_s = 0.0
 
@@ -63,7 +66,12 @@ class LagMonitor:
                 else ends
             )
             limit = deadline if times else deadline.at_most(deadline.left_s / 3)
-            unread = self._unread.read(cluster, ends, limit, () if times is False else wanted, bool(times))
+            unread, ahead, _ = together(
+                cluster,
+                lambda: self._unread.read(cluster, ends, limit, () if times is False else wanted, bool(times)),
+                lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(_lagging(lags)),
+                lambda: self.read_meanwhile(cluster, lags, deadline),
+            )
             lags = with_unread(lags, unread)
             if times is not False:
                 lags = with_transactions(cluster, lags, deadline)
@@ -73,7 +81,7 @@ class LagMonitor:
         if times and not of_faults:
             sample.failures.update(unread.failures)
         self.add(lags, at_s, now_ms())
-        self.probe(lags, ClusterProbes(cluster, deadline))
+        self.probe(lags, ClusterProbes(cluster, deadline, ahead))
         return sample._replace(groups=lags)
 
     def add(self, lags: Sequence[GroupLag], at_s: float, wall_ms: int) -> None:
@@ -108,3 +116,8 @@ class LagMonitor:
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""
         return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))
+
+
+def _lagging(lags: Sequence[GroupLag]) -> list[str]:
+    """Return the groups whose commits the first sample may need."""
+    return [lag.group.name for lag in lags if any(entry.lag or is_unstarted(entry) for entry in lag.partitions)]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp, spots_at
@@ -25,19 +25,39 @@ if TYPE_CHECKING:
 
 CONSUMER_RATE: Final = "consumer_byte_rate"
 _TIMEOUT_S: Final = 5.0
+_AHEAD_MAX_AGE_S: Final = 1.0
+"""With older commits, a group would seem to have stood still for longer than it has."""
+
+
+class ProbedAhead(NamedTuple):
+    """What was read before the model asked for it: the commits of the groups in `asked`."""
+
+    asked: frozenset[str]
+    commits: dict[str, RecentCommits]
+    lifetime: Deadline
 
 
 class ClusterProbes:
     """Reads from the cluster within a part of the time that is left for one sample."""
 
-    def __init__(self, cluster: Cluster, deadline: Deadline) -> None:
-        self._cluster = cluster
+    def __init__(self, cluster: Cluster, deadline: Deadline, ahead: ProbedAhead | None = None) -> None:
+        self._cluster, self._ahead = cluster, ahead
         self.broker_count = len(cluster.brokers)
         self._deadline = deadline.at_most(min(_TIMEOUT_S, deadline.left_s / 2))
+
+    def read_ahead(self, groups: Collection[str]) -> ProbedAhead | None:
+        """In a reading without timeouts, read the groups' commits for a later `recent_commits`."""
+        reading = self._cluster.reading
+        if reading is None or reading.has_timeouts or not groups:
+            return None
+        commits = self.recent_commits(groups)
+        return ProbedAhead(frozenset(commits if reading.has_timeouts else groups), commits, Deadline(_AHEAD_MAX_AGE_S))
 
     def recent_commits(self, groups: Collection[str]) -> dict[str, RecentCommits]:
         from logctl.admin.groups.commit_times import recent_commits
 
+        if (ahead := self._ahead) and ahead.asked.issuperset(groups) and not ahead.lifetime.expired:
+            return ahead.commits
         return recent_commits(self._cluster, groups, self._deadline)
 
     def first_written(
@@ -79,7 +99,7 @@ class ClusterProbes:
         from logctl.client.admin.configs import topic_configs
         from logctl.wire.offsets_topic import partition_for
 
-        topics = self._cluster.refresh(self._deadline, [OFFSETS_TOPIC]).topics
+        topics = self._cluster.lookup(self._deadline, [OFFSETS_TOPIC]).topics
         partitions = [partition for topic in topics for partition in topic.partitions]
         if not (shrunk := [entry for entry in partitions if len(entry.isr_nodes) < len(entry.replica_nodes)]):
             return []

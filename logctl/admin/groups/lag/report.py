@@ -16,6 +16,7 @@ from logctl.admin.groups.lag.trend import TREND_S
 from logctl.admin.listings.listing import View
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
+from logctl.client.reading import one_reading
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 
@@ -42,7 +43,7 @@ def lag_poller(
         if span_s is not None and not monitor.looks:
             lags = sample_for(session, monitor, span_s, times)
         else:
-            with _no_collector():
+            with _no_collector(), one_reading(session.cluster, unless=session.watched):
                 lags = monitor.look(session.cluster, session.deadline, times)
         monitor.batch_jobs = batch_jobs(lags.cluster_id, now_ms())
         if not session.watched and (limits.needs_samples or patience_s is not None):

@@ -11,22 +11,25 @@ from __future__ import annotations
 import heapq
 import time
 from collections.abc import Callable, Container, Iterable, Mapping
-from itertools import chain, filterfalse, islice
+from functools import partial
+from itertools import chain, filterfalse, islice, zip_longest
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.markers import MarkerFilter, Position
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
+from logctl.client.reading import all_together
 from logctl.client.routing import Cluster
 from logctl.common.durations import record_age_ms
 from logctl.common.errors import DeadlineExceeded, LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.records.sample import SampledRecords
 
 _RENEW_AFTER_S: Final = 300.0
 _SINGLE_ROUNDS: Final = 32
-"""Positions on each broker that cost one batch and one round trip each. Further positions share their requests."""
+"""Positions on each broker that cost one batch and one request each. Further positions share their requests."""
 
 
 class OldestUnread(NamedTuple):
@@ -107,6 +110,8 @@ class TimeLagReader:
         """Fetch the first record at each position. A Fetch names a partition once, so the positions of several groups
         in one partition take turns."""
         positions, single_rounds = list(ends), _SINGLE_ROUNDS
+        if positions and cluster.reading is not None:
+            positions, single_rounds = self._fetch_together(cluster, ends, deadline), 0
         while positions and not deadline.expired:
             from logctl.admin.records.sample import Span, glance
 
@@ -115,20 +120,40 @@ class TimeLagReader:
             samples = glance(cluster, spans, deadline, single_rounds=single_rounds)
             single_rounds = max(0, single_rounds - max(map(len, cluster.by_leader(turn).values())))
             for place, sample in samples.found.items():
-                at = turn[place]
-                if sample.records:
-                    record = sample.records[0]
-                    stamp_ms = None if record_age_ms(record.timestamp, now_ms()) is None else record.timestamp
-                    self._fetched[at] = OldestUnread(
-                        stamp_ms, record.offset, sample.record_bytes, ends[at], self._clock()
-                    )
-                else:
-                    self._fetched.pop(at, None)
-                    self._empty_until[at] = ends[at]
+                self._keep(turn[place], ends[turn[place]], sample)
             failures.update((f"{topic}-{number}", error) for (topic, number), error in samples.failures.items())
             positions = [at for at in positions if turn[at[:2]] != at and at[:2] not in samples.failures]
         if positions and not failures:
             failures["records"] = DeadlineExceeded("fetching records to measure the lag in seconds timed out")
+
+    def _fetch_together(self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline) -> list[Position]:
+        """Send all requests for single batches at once, and return the positions that are left."""
+        from logctl.admin.records.sample import Span, first_batches
+
+        left = dict(ends)
+        by_leader: dict[int, list[Position]] = {}
+        for at in ends:
+            [leader] = cluster.by_leader([at[:2]])
+            by_leader.setdefault(leader, []).append(at)
+
+        def fetch(positions: Iterable[Position | None]) -> None:
+            turn = {at[:2]: at for at in positions if at}
+            spans = {place: Span(at[2], ends[at]) for place, at in turn.items()}
+            for place, sample in first_batches(cluster, spans, deadline).items():
+                self._keep(turn[place], left.pop(turn[place]), sample)
+
+        turns = islice(zip_longest(*by_leader.values()), _SINGLE_ROUNDS)
+        all_together(cluster, (partial(fetch, turn) for turn in turns))
+        return list(left)
+
+    def _keep(self, at: Position, end: int, sample: SampledRecords) -> None:
+        if sample.records:
+            record = sample.records[0]
+            stamp_ms = None if record_age_ms(record.timestamp, now_ms()) is None else record.timestamp
+            self._fetched[at] = OldestUnread(stamp_ms, record.offset, sample.record_bytes, end, self._clock())
+        else:
+            self._fetched.pop(at, None)
+            self._empty_until[at] = end
 
 
 def unread_ends(lags: Iterable[GroupLag]) -> dict[Position, int]:

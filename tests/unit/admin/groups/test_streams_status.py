@@ -69,8 +69,8 @@ def test_the_lag_in_repartition_topics_is_told_apart():
 
 
 def test_a_running_group_uses_its_changelog_without_any_offset_there(monkeypatch):
-    monkeypatch.setattr(lags, "_groups", lambda *_: ({"g": group("Stable")}, {}))
-    monkeypatch.setattr(lags, "positions_of", lambda *_: {"g": {}})
+    monkeypatch.setattr(lags, "meant", lambda *_: ({"g": None}, {}))
+    monkeypatch.setattr(lags, "_groups_and_positions", lambda *_: ({"g": group("Stable")}, {"g": {}}))
     with (
         ScriptedCluster(topics={"counts": [1]}) as cluster,
         connected(ClusterTarget(cluster.bootstrap), "30s") as session,
