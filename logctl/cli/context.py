@@ -279,6 +279,8 @@ def add_command(
     for sentence in warnings:
         output.warn(sentence)
     output.note(f"added context {name}" + (", which is now the current context" if use else ""))
+    if context.route_options:
+        output.note(f"next: check the route to each broker with `logctl context test {name}`")
 
 
 def _warnings(context: Context, before: Context | None) -> Iterator[str]:
@@ -289,8 +291,8 @@ def _warnings(context: Context, before: Context | None) -> Iterator[str]:
     name = context.name
     yield from relative_paths(from_file(context.command_config)[0] if context.command_config else ())
     for host in tunnel_hosts(context):
-        if host.ssh.ignored:
-            yield f"logctl ignores these options of ~/.ssh/config for {host.name}: {', '.join(host.ssh.ignored)}"
+        if ignored := [option for option in host.ssh.ignored if option.lower() != "userknownhostsfile"]:
+            yield f"logctl ignores these options of ~/.ssh/config for {host.name}: {', '.join(ignored)}"
     if before is None:
         return
     if before.cluster_id and not context.cluster_id:
@@ -340,6 +342,7 @@ def try_command(
 
     A broker passes if its advertised address, TLS, the login and the cluster id are right; otherwise the exit code
     is 4. The duties are topics, reassignment, quotas, ACLs, compaction and lag. Nothing is changed in the cluster.
+    Without a name, LOGCTL_CONTEXT comes before the current context.
 
     \b
     Example:
@@ -348,10 +351,10 @@ def try_command(
     from logctl.admin.access.duties import tested_duties
     from logctl.admin.contexts.broker_tests import broker_failures, tested_brokers
     from logctl.admin.contexts.contexts import load
-    from logctl.admin.contexts.target import ClusterTarget
+    from logctl.admin.contexts.target import ClusterTarget, chosen_target
     from logctl.cli.shell.session import connected
 
-    found = _name_or_current(name, load())
+    found = _name_or_current(name or chosen_target().context, load())
     with connected(ClusterTarget(context=found), timeout) as session:
         item = _tested(session)
         if session.expected_cluster_id not in (None, item["cluster_id"]):

@@ -260,7 +260,7 @@ class Link:
             if call.sent:
                 call.error = DeadlineExceeded(f"{silence}: the {call.name} request was sent and not answered {limit}")
             elif self.state is State.CONNECTING and not self._login_limit:
-                call.error = self._not_connected(f"{_NO_ANSWER} {limit}")
+                call.error = self._not_connected(_NO_ANSWER if self.is_advertised else f"{_NO_ANSWER} {limit}")
             else:
                 call.error = Unreachable(self.explain_silence(limit))
         self._queue = deque(call for call in self._queue if not call.done)

@@ -11,7 +11,8 @@ from logctl.security.route import TunnelDown, address_text, with_tcp_options
 from logctl.security.secrets import Secret
 
 _DEFAULT_PORTS: Final = {"socks5": 1080, "socks5h": 1080, "http": 80}
-_LOGIN_REQUIRED: Final = 407
+_LOGIN_REQUIRED: Final = (401, 407)
+_FORBIDDEN: Final = (2, 403)  # SOCKS5, HTTP
 
 
 class ProxyUrl(NamedTuple):
@@ -62,9 +63,14 @@ class ProxyTunnel:
                 "start the proxy, or correct the context's proxy URL",
             ) from None
         except ProxyError as error:
-            if error.error_code == _LOGIN_REQUIRED or "authentication" in str(error).lower():
+            if error.error_code in _LOGIN_REQUIRED or "authentication" in str(error).lower():
                 raise TunnelDown(
                     f"{self.name} refuses the login", "check the user in the context's proxy URL, and --proxy-password"
+                ) from None
+            if error.error_code in _FORBIDDEN:
+                raise TunnelDown(
+                    f"{self.name} forbids connections to {address_text(host, port)}",
+                    "ask the proxy's administrator to allow the brokers' hosts and ports",
                 ) from None
             if error.error_code is None:  # `ssh -D` closes the connection instead of answering
                 raise ConnectionError("the proxy does not reach the address, or has another protocol") from None

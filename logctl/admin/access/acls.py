@@ -175,9 +175,21 @@ class Revoke(NamedTuple):
         aims = _aims("revoke", sorted(set(self._requested(rules)).difference(rules)))
         if matching:
             return revoking(matching, snapshot.cluster_id)._replace(aims=aims)
+        self._refuse_star(rules)
         note = self._other_permission(rules) or no_match(self.wanted, rules)
         warnings = principal_warnings(self.wanted.principals)
         return Plan("remove ACLs", notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id, aims=aims)
+
+    def _refuse_star(self, rules: Sequence[Rule]) -> None:
+        """Raise UsageError for a name such as pay*, as `acl list` shows a prefix, while ACLs apply to that prefix."""
+        for kind, name in self.wanted.resources:
+            if name and name != "*" and name.endswith("*"):
+                wider = self.wanted._replace(resources=((kind, name[:-1]),), pattern_type="match")
+                if any(map(wider.matches, rules)):
+                    raise UsageError(
+                        f"no ACL has the literal name {name}, so the access to that prefix would stay",
+                        f"to select the prefix, use the name {name[:-1]} with --pattern prefixed",
+                    )
 
     def _requested(self, rules: Sequence[Rule]) -> Iterator[Rule]:
         """Yield the access that the filter names, as ACLs that need not exist. What the filter leaves open is taken
@@ -187,8 +199,7 @@ class Revoke(NamedTuple):
         pattern_type = "prefixed" if wanted.pattern_type == "prefixed" else "literal"
         wider = Filter(resources=wanted.resources, pattern_type="match", permission=permission)
         applying = [*filter(wider.matches, rules)]
-        # `acl list` shows the prefix pay as pay*
-        resources = {(kind, name.removesuffix("*") or name, pattern_type) for kind, name in wanted.resources if name}
+        resources = {(kind, name, pattern_type) for kind, name in wanted.resources if name is not None}
         if not wanted.resources:
             resources = {
                 (rule.resource_type, rule.resource_name, rule.pattern_type)

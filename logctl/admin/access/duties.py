@@ -39,7 +39,12 @@ class Duty(NamedTuple):
 
 DUTIES: Final = (
     Duty("topics", ("CreateTopics", "DeleteTopics"), {"topic": ("create", "delete", "alter", "alter-configs")}),
-    Duty("reassignment", ("AlterPartitionReassignments",), {"cluster": ("alter", "alter-configs")}, True),
+    Duty(
+        "reassignment",
+        ("AlterPartitionReassignments",),
+        {"cluster": ("alter", "alter-configs"), "topic": ("alter-configs",)},
+        True,
+    ),
     Duty("quotas", ("AlterClientQuotas",), {"cluster": ("alter-configs",)}),
     Duty("acls", ("CreateAcls", "DeleteAcls"), {"cluster": ("alter",)}),
     Duty("compaction", ("DescribeConfigs",), {"topic": ("alter-configs",)}, True),
@@ -88,6 +93,8 @@ def missing_rights(duty: Duty, rights: Rights) -> Iterator[tuple[DutyVerdict, st
         needed = sum(bits.values())
         if not reported:
             yield "unknown", "the cluster does not report this user's rights"
+        elif kind != "cluster" and reported == {UNUSED_NAME: 0}:
+            yield "unknown", f"this user sees no {kind}, but may have rights on a name or prefix that is not in use"
         elif lacking:
             verdict: DutyVerdict = "partly" if any(granted & needed for granted in reported.values()) else "no"
             allowed = sum(granted & needed == needed for name, granted in reported.items() if name != UNUSED_NAME)

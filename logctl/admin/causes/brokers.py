@@ -155,6 +155,8 @@ def _broker_down(
         )
     if not damage.topics[broker]:
         detail = f"broker {broker} holds no replicas"
+    if error := _route_error(evidence, broker):
+        detail = f"{error.message}; the cluster lists the broker as running, with {counted(offline, 'leader')}"
     if (fault := evidence.faults.get(broker)) and fault.full_volume:
         detail = f"{fault.full_volume}; {detail}"
     elif _log_dir_fault(view, broker):
@@ -173,6 +175,13 @@ def _broker_down(
     )
 
 
+def _route_error(evidence: Evidence, broker: int) -> LogctlError | None:
+    """Return the error of a listed broker that this machine never reached, unless the broker has a known fault."""
+    node, error = evidence.local.get(broker), evidence.view.silent.get(broker)
+    may_run = node is None or (node.is_running and node.state == "running" and broker not in evidence.suspended)
+    return error if may_run and isinstance(error, AdvertisedUnreachable | TunnelDown) else None
+
+
 def _log_dir_fault(view: ClusterView, broker: int) -> LogDirFault | None:
     return next((fault for fault in view.storage_faults.log_dirs if fault.broker == broker and not fault.is_full), None)
 
@@ -183,13 +192,15 @@ def _state(evidence: Evidence, broker: int) -> str:
         return "is suspended"
     if broker in evidence.view.storage_faults.running_fenced:
         return "is fenced"
+    if _route_error(evidence, broker):
+        return "does not answer"
     if node is not None and node.is_running:
         return {"starting": "is starting", "stopping": "is stopping"}.get(node.state, "is not serving")
     return "does not answer" if node is None and broker in evidence.view.brokers else "is down"
 
 
 def _start_hint(evidence: Evidence, node_id: int) -> str:
-    if isinstance(error := evidence.view.silent.get(node_id), OtherCluster | TunnelDown):
+    if isinstance(error := evidence.view.silent.get(node_id), OtherCluster):
         return error.with_hint()
     node = evidence.local.get(node_id)
     if node is not None and node_id in evidence.suspended:
@@ -200,6 +211,8 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         return "the node runs, but the controller has fenced its broker: read the node's log for the reason"
     if node_id in evidence.faults:
         return evidence.faults[node_id].hint
+    if (error := _route_error(evidence, node_id)) and node_id not in evidence.machines:
+        return error.hint
     if node is not None:
         not_joined = f"the node's process {node.pid} runs, but has not joined the cluster"
         action = not_joined if node.is_running else "start the node"
@@ -211,8 +224,6 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         )
     if node_id in evidence.machines:
         return f"read the node's log with `logctl node logs {node_id}`, then run `logctl node start {node_id}`"
-    if isinstance(error, AdvertisedUnreachable):
-        return error.with_hint()
     if node_id in evidence.view.brokers:
         return f"check that the broker runs, and that {evidence.view.brokers[node_id].address} is reachable"
     return f"start the node on its machine, or remove it permanently with `logctl node decommission {node_id} --drain`"

@@ -16,7 +16,9 @@ from logctl.local.node_faults import faults_of
 from logctl.security.route import TunnelDown
 
 
-def unreachable_cause(error: LogctlError, addresses: Sequence[Address], last: ClusterView | None = None) -> Cause:
+def unreachable_cause(
+    error: LogctlError, addresses: Sequence[Address], last: ClusterView | None = None, *, is_routed: bool = False
+) -> Cause:
     """`error`: why the last read failed. `addresses`: the bootstrap addresses. `last`: the last view that was read, if
     any. Reads the data folders of this machine, and sends no request."""
     if isinstance(error, AccessDenied):
@@ -25,7 +27,7 @@ def unreachable_cause(error: LogctlError, addresses: Sequence[Address], last: Cl
     if isinstance(error, TunnelDown):
         title = "The tunnel to the cluster is down"
         return cause("broker-down", "critical", "cluster", title, error.message, hint=error.hint, variant="tunnel")
-    nodes = _local_nodes(addresses, last)
+    nodes = _local_nodes(() if is_routed else addresses, last)
     suspended = [node for node in nodes if local_nodes.is_suspended(node)]
     down = [node for node in nodes if not node.is_running]
     states = [f"{_nodes_text(found)} {state}" for found, state in ((down, "down"), (suspended, "suspended")) if found]

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Protocol, TypeVar
 
-from logctl.admin.contexts.contexts import load
+from logctl.admin.contexts.contexts import load, routed_contexts
 from logctl.admin.contexts.target import ClusterTarget, RecordedCluster
 from logctl.common.errors import UsageError
 
@@ -29,12 +29,13 @@ def records_of(records: Sequence[Record], target: ClusterTarget, read_id: Callab
     """
     context = load().named(target.context) if target.context and not target.bootstrap else None
     addresses = set(filter(None, ((context.bootstrap_servers if context else target.bootstrap) or "").split(",")))
+    routed = routed_contexts()
 
     def is_reached_alike(record: Record) -> bool:
         has_address = not addresses.isdisjoint(record.bootstrap.split(","))
         if context is not None and record.context is not None:
             return record.context == context.name  # two contexts may reach two clusters through one tunnel
-        return has_address
+        return has_address and routed.isdisjoint((record.context, target.context))
 
     alike = [record for record in records if is_reached_alike(record)]
     known_ids = (context.cluster_id if context else None, *(record.cluster_id for record in reversed(alike)))

@@ -166,6 +166,11 @@ def there_are_some() -> bool:
         return False
 
 
+def routed_contexts() -> set[str]:
+    """Return the contexts with a route. Their addresses may be those of another cluster on this machine."""
+    return {name for name, context in load().contexts.items() if context.route_options}
+
+
 def check_name(name: str) -> str:
     """Raises UsageError for what cannot be the name of a context."""
     if not _NAME.fullmatch(name):

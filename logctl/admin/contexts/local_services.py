@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from urllib.parse import urlsplit
 
 from logctl.admin.command_nesting import run_command_of
+from logctl.admin.contexts.contexts import routed_contexts
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import ServiceKind, service_commands
@@ -48,7 +49,9 @@ def _cluster_id(session: Session, kind: ServiceKind, services: Sequence[LocalSer
     if session.expected_cluster_id is not None:
         return session.expected_cluster_id
     if addresses := set(map(str, session.connection_settings.addresses)):
-        running = (service for service in services if service.state == "running")
+        routed = routed_contexts() if session.context or any(service.context for service in services) else set()
+        direct = (service for service in services if routed.isdisjoint((service.context, session.context)))
+        running = (service for service in direct if service.state == "running")
         ids = {service.cluster_id for service in running if not addresses.isdisjoint(service.bootstrap.split(","))}
         cluster = session.cluster
         return cluster.cluster_id or (ids.pop() if len(ids) == 1 else cluster.refresh(session.deadline).cluster_id)

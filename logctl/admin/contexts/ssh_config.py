@@ -59,6 +59,8 @@ class SshOptions(NamedTuple):
     proxy_name: str = ""
     host_key_alias: str = ""
     ignored: tuple[str, ...] = ()
+    known_hosts_files: tuple[str, ...] = ()
+    """Those of UserKnownHostsFile, which only a tunnel reads."""
 
 
 class SshHost(NamedTuple):
@@ -97,6 +99,7 @@ def ssh_host(name: str, user: str | None = None) -> SshHost:
         name if command else "",
         found.get("hostkeyalias", ""),
         tuple(spellings[key] for key, value in found.items() if _is_ignored(key, value)),
+        tuple(map(os.path.expanduser, found.get("userknownhostsfile", "").replace("%d", "~").split())),
     )
     identities = tuple(os.path.expanduser(one) for one in found.get("identityfile", ()))
     jump = proxy.removeprefix("ssh://") if kind == "proxyjump" else ""

@@ -120,6 +120,11 @@ class ConnectionSettings(NamedTuple):
     is_inventory_only: bool = False
     expected_cluster: ExpectedCluster | None = None
 
+    @property
+    def route_options(self) -> str:
+        """Return the context's route; with a route, the addresses do not identify a cluster of this machine."""
+        return self.context.route_options if self.context else ""
+
     def client(self) -> Client:
         client = Client(self.addresses, self.client_id, self.access)
         client.expected_cluster = self.expected_cluster or client.expected_cluster

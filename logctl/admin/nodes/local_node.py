@@ -79,6 +79,8 @@ def _cluster_id(session: Session, is_optional: bool) -> str | None:
 
 
 def _nodes_at_bootstrap(session: Session) -> dict[int, LocalNode]:
+    if session.connection_settings.route_options:
+        return {}
     folders = known_folders.folders_at((address.host, address.port) for address in session.cluster.client.bootstrap)
     if len(folders) > 1:
         raise UsageError(

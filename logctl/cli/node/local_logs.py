@@ -47,6 +47,8 @@ def _nodes_of_context(context: Context) -> list[LocalNode]:
         return []
     if context.cluster_id:
         return [node for _, node in sorted(known_folders.nodes_of_cluster(context.cluster_id).items())]
+    if context.route_options:
+        return []
     addresses = parse_addresses(context.bootstrap_servers) if context.bootstrap_servers else []
     folders = known_folders.folders_at((address.host, address.port) for address in addresses)
     if len(folders) > 1:

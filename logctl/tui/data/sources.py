@@ -84,13 +84,17 @@ def _topics(session: Session, visible: Sequence[str]) -> ReadItems:
     return items
 
 
-_last_seen: dict[tuple[Address, ...], tuple[ClusterView, IncidentLog]] = {}
-"""By bootstrap addresses: a cluster that does not answer has no id."""
+_last_seen: dict[tuple[str | Address, ...], tuple[ClusterView, IncidentLog]] = {}
+"""By route and bootstrap addresses: a cluster that does not answer has no id."""
+
+
+def _way_to(session: Session) -> tuple[str | Address, ...]:
+    return session.connection_settings.route_options, *session.cluster.client.bootstrap
 
 
 def topic_names(session: Session) -> Collection[str]:
     """Return the topics that the last health check saw. The cluster is asked only before the first check."""
-    if seen := _last_seen.get(tuple(session.cluster.client.bootstrap)):
+    if seen := _last_seen.get(_way_to(session)):
         return seen[0].topics
     return {topic.name for topic in session.cluster.refresh(session.deadline, None).topics}
 
@@ -98,9 +102,9 @@ def topic_names(session: Session) -> Collection[str]:
 def _diagnose_silence(session: Session, error: LogctlError) -> Item:
     from logctl.admin.causes.unreachable import unreachable_cause
 
-    addresses = tuple(session.cluster.client.bootstrap)
-    view, incidents = _last_seen.get(addresses, (None, None))
-    cause = unreachable_cause(error, addresses, view)
+    addresses = session.cluster.client.bootstrap
+    view, incidents = _last_seen.get(_way_to(session), (None, None))
+    cause = unreachable_cause(error, addresses, view, is_routed=bool(session.connection_settings.route_options))
     if incidents is not None and not isinstance(error, Cancelled):
         incidents.add_silence(cause, int(time.time() * 1000))
     return cause
@@ -113,7 +117,7 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
 
     report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)
     view, incidents = report.observed.view, kept(session, "incidents", IncidentLog)
-    _last_seen[tuple(session.cluster.client.bootstrap)] = view, incidents
+    _last_seen[_way_to(session)] = view, incidents
     [health] = report.items
     whole = {**health, "checks": []}
     findings = whole.pop("findings")

@@ -242,3 +242,12 @@ def test_a_node_without_an_authorizer_is_reported(logctl: Logctl, tmp_path: Path
         ):
             told = logctl(*arguments, env={"LOGCTL_BOOTSTRAP_SERVER": node.address}, code=1).err
             assert "the brokers run without authorizer.class.name, so all access is allowed" in told
+
+
+def test_the_streams_preset_is_granted_and_removed_whole(logctl: Logctl, fresh: Fresh) -> None:
+    user, application = f"User:{fresh('s')}", fresh("totals")
+    options = application, "--principal", user, "--input-topic", fresh("orders")
+    logctl("acl", "preset", "streams", *options, "-y")
+    wait_until(lambda: f"topic prefix {application}-" in str(texts(logctl, "--principal", user)), "the ACLs")
+    logctl("acl", "preset", "streams", *options, "--remove", "-y")
+    wait_until(lambda: not texts(logctl, "--principal", user), "the removal")

@@ -89,12 +89,12 @@ class SshServer:
             self._process.terminate()
             self._process.wait()
 
-    def break_connections(self) -> None:
-        """Kill the process of each connection, as a crash of the machine would end them."""
+    def break_connections(self, how: signal.Signals = signal.SIGKILL) -> None:
+        """Kill the process of each connection, as a crash of the machine would end them, or send another signal."""
         assert self._process is not None
         pid = self._process.pid
         for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
-            os.kill(int(child), signal.SIGKILL)
+            os.kill(int(child), how)
 
     def crash(self) -> None:
         """End the server and its connections."""

@@ -28,6 +28,7 @@ AskSecret = Callable[[str], str]
 """Asks the operator for a password; raises UsageError where no prompt is possible."""
 
 _KEEPALIVE_S: Final = 10
+_SILENCE_S: Final = 10.0
 _LOST_AFTER_MS: Final = 30_000
 
 
@@ -41,7 +42,7 @@ class SshConnection:
         self._through = through
         self._transport: paramiko.Transport | None = None
         self._proxy: ProxyProcess | None = None
-        self._probing = threading.Lock()
+        self.received_s = 0.0
 
     def negotiate(self, known: KnownHosts) -> HostKey:
         """Connect and return the key that the host shows. It prefers the type that is recorded. Raises Unreachable."""
@@ -87,7 +88,7 @@ class SshConnection:
 
     def forward(self, host: str, port: int, timeout_s: float) -> paramiko.Channel:
         """Open a channel to an address that the SSH server resolves and connects to. Raises OSError, and TunnelDown if
-        the server forbids that. A connection whose server has stopped answering is closed."""
+        the server forbids that."""
         paramiko = loaded_paramiko()
         assert self._transport is not None
         ends_s = time.monotonic() + timeout_s
@@ -101,20 +102,27 @@ class SshConnection:
                 ) from None
         if time.monotonic() < ends_s:
             raise ConnectionError("the connection is refused there, or the host name does not resolve")
-        threading.Thread(target=self._close_if_silent, name="ssh probe", daemon=True).start()
         raise TimeoutError("no answer to the connection attempt")
 
-    def _close_if_silent(self) -> None:
-        """Send a request that every SSH server answers, and close the connection if no answer comes."""
+    def watch(self) -> None:
+        """Close the connection once its server stops answering, as after a change of the network. Returns when the
+        connection is closed. A late answer does not count while `received_s` shows that data arrives."""
         assert self._transport is not None
-        if not self._probing.acquire(blocking=False):  # paramiko can await only one such answer
-            return
-        watchdog = threading.Timer(_KEEPALIVE_S, self._transport.close)
-        watchdog.start()
+        probe: threading.Thread | None = None
+        while self.is_open:
+            if probe is None or not probe.is_alive():
+                self.received_s = time.monotonic()
+                probe = threading.Thread(target=self._probe, name="ssh probe", daemon=True)
+                probe.start()
+            elif time.monotonic() - self.received_s >= _SILENCE_S:
+                self._transport.close()
+            self._transport.join(_SILENCE_S / 2)
+
+    def _probe(self) -> None:
+        """Send a request that every SSH server answers, and wait for the answer."""
+        assert self._transport is not None
         with suppress(loaded_paramiko().SSHException, EOFError, OSError):
             self._transport.global_request("keepalive@openssh.com")
-        watchdog.cancel()
-        self._probing.release()
 
     def close(self) -> None:
         if self._transport is not None:

@@ -23,7 +23,7 @@ from logctl.common.patterns import matches
 from logctl.common.private_folders import make_private_folder
 
 _SSH_PORT: Final = 22
-_FOR_ALL: Final = Path("/etc/ssh/ssh_known_hosts")
+SYSTEM_FILE: Final = Path("/etc/ssh/ssh_known_hosts")
 
 
 class HostKey(NamedTuple):
@@ -69,7 +69,7 @@ class KnownHosts:
     def __init__(
         self,
         own: Path | None = None,
-        others: Sequence[Path] = (_FOR_ALL,),
+        others: Sequence[Path] = (SYSTEM_FILE,),
         record_command: str = "logctl node ssh-check",
     ) -> None:
         self._record_command = record_command

@@ -19,11 +19,12 @@ import threading
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.inventory import SSH_PORT, RemoteHost
 from logctl.admin.contexts.ssh.connection import AskSecret, SshConnection, loaded_paramiko
-from logctl.admin.contexts.ssh.known_hosts import KnownHosts
+from logctl.admin.contexts.ssh.known_hosts import SYSTEM_FILE, KnownHosts
 from logctl.common.errors import LogctlError, Unreachable, UsageError
 from logctl.security.route import TunnelDown
 
@@ -78,9 +79,10 @@ class SshTunnel:
         except OSError:
             if connection.is_open:
                 raise
-            channel = self._open_connection().forward(host, port, timeout_s)
+            connection = self._open_connection()
+            channel = connection.forward(host, port, timeout_s)
         near, far = socket.socketpair()
-        threading.Thread(target=_relay, args=(far, channel), name="ssh relay", daemon=True).start()
+        threading.Thread(target=_relay, args=(far, channel, connection), name="ssh relay", daemon=True).start()
         return near
 
     def close(self) -> None:
@@ -106,11 +108,13 @@ class SshTunnel:
         try:
             for host in self._hosts:
                 connection = SshConnection(host, timeout_s, self._connections[-1] if self._connections else None)
-                connection.login(KnownHosts(record_command=_ssh_command(host)), self._passphrase)
+                files = [SYSTEM_FILE, *map(Path, host.ssh.known_hosts_files)]
+                connection.login(KnownHosts(None, files, _ssh_command(host)), self._passphrase)
                 self._connections.append(connection)
         except BaseException:
             self.close()
             raise
+        threading.Thread(target=self._connections[-1].watch, name="ssh watch", daemon=True).start()
 
     def _passphrase(self, purpose: str) -> str:
         if purpose not in self._passphrases:
@@ -128,24 +132,24 @@ def _ssh_command(host: RemoteHost) -> str:
     return shlex.join(["ssh", *jump, *port, *alias, f"{host.login_name}@{host.ssh.proxy_name or host.host}"])
 
 
-def _relay(local: socket.socket, channel: paramiko.Channel) -> None:
+def _relay(local: socket.socket, channel: paramiko.Channel, connection: SshConnection) -> None:
     """Copy in both directions until either side closes, and then close the other side."""
     failures = OSError, EOFError, loaded_paramiko().SSHException
 
-    def copy(source: socket.socket | paramiko.Channel, sink: socket.socket | paramiko.Channel) -> None:
-        with suppress(*failures):
-            while data := source.recv(_COPY_BYTES):
-                sink.sendall(data)
-
     def upload() -> None:
-        copy(local, channel)
+        with suppress(*failures):
+            while data := local.recv(_COPY_BYTES):
+                channel.sendall(data)
         with suppress(*failures):
             channel.close()
 
     with local:
         uploader = threading.Thread(target=upload, name="ssh relay", daemon=True)
         uploader.start()
-        copy(channel, local)
+        with suppress(*failures):
+            while data := channel.recv(_COPY_BYTES):
+                connection.received_s = time.monotonic()
+                local.sendall(data)
         with suppress(OSError):
             local.shutdown(socket.SHUT_RDWR)
         uploader.join()

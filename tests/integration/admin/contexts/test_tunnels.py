@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -151,12 +152,29 @@ def test_a_tunnel_with_a_jump_host_is_opened_again_without_asking_for_the_passph
     assert site.bastion.login_count == before + 4
 
 
+def test_a_silent_connection_is_replaced(site, monkeypatch):
+    monkeypatch.setattr("logctl.admin.contexts.ssh.connection._SILENCE_S", 2.0)
+    site.add_context("--ssh bastion")
+    with resolve_connection(ClusterTarget()).client() as client:
+        cluster, before = Cluster(client), site.bastion.login_count
+        cluster.refresh(Deadline(30))
+        site.bastion.break_connections(signal.SIGSTOP)
+        try:
+            assert len(cluster.refresh(Deadline(30)).brokers) == 2
+        finally:
+            site.bastion.break_connections()
+    assert site.bastion.login_count > before
+
+
 def test_an_unknown_host_key_is_refused_before_the_login(site, ssh_folder):
-    (ssh_folder / "known_hosts").unlink()
+    (ssh_folder / "known_hosts").rename(ssh_folder / "other_hosts")
     site.add_context("--ssh bastion")
     before = site.bastion.login_count
     assert f"run `ssh -p {site.bastion.port} " in logctl("topic list", code=8).err
     assert site.bastion.login_count == before
+    with (ssh_folder / "config").open("a") as config:
+        config.write("\nUserKnownHostsFile ~/.ssh/other_hosts")
+    logctl("topic list")
 
 
 def test_tls_verifies_the_name_that_was_mapped(site):
@@ -172,6 +190,9 @@ def test_the_doctor_names_an_address_that_leads_to_another_broker_or_nowhere(sit
     assert "of broker 2 leads to broker 1" in logctl("context test", code=4).err
     site.add_context(f"{second}:1")
     assert "at 127.0.0.1:1 through the SSH host bastion: the connection is refused" in logctl("context test", 4).err
+    health = logctl("cluster health", code=1).out
+    assert "--map-address" in health
+    assert "under-replicated" not in health
 
 
 def test_the_doctor_names_the_rights_that_a_user_lacks(site, monkeypatch):
@@ -188,5 +209,5 @@ def test_the_doctor_names_the_rights_that_a_user_lacks(site, monkeypatch):
         "no: this user lacks alter-configs on the cluster",
         "no: this user lacks alter on the cluster",
         "partly: this user lacks alter on all but 1 topic",
-        "no: this user lacks describe on groups",
+        "partly: this user lacks describe on all but 1 topic",
     ]

@@ -306,8 +306,8 @@ def test_each_rule_has_an_outcome_of_its_own() -> None:
 
 def test_a_star_in_a_revocation_leads_to_the_prefix_that_stays() -> None:
     prefix = rule()._replace(resource_name="pay", pattern_type="prefixed")
-    [requested] = Revoke(Filter(resources=(("topic", "pay*"),))).plan(seen(prefix)).aims["acl"]["revoke"]
-    assert requested["resource_name"] == "pay"
+    with pytest.raises(UsageError, match="the access to that prefix would stay"):
+        Revoke(Filter(resources=(("topic", "pay*"),))).plan(seen(prefix))
     assert str(prefix) in Revoke(Filter(resources=(("topic", "*"),))).plan(seen(prefix)).notes[0]
 
 

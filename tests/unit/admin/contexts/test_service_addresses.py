@@ -240,3 +240,14 @@ def test_a_plan_is_refused_for_a_service_at_other_urls():
     refuse_other_services(plan, Snapshot(services={"connect": "http://b"}), "plan.json")
     with pytest.raises(UsageError, match="was made for the service at http://a,http://b"):
         refuse_other_services(plan, Snapshot(services={"connect": "http://c"}), "plan.json")
+
+
+def test_a_routed_context_does_not_take_the_service_of_a_local_cluster_with_its_address():
+    far = contexts.Context("far", "127.0.0.1:1", address_map={"127.0.0.1:1": f"127.0.0.1:{free_port()}"})
+    with contexts.changing() as held:
+        held.append(contexts.Contexts(None, {"far": far}))
+    with scripted_http(lambda _: (200, {})) as server, claimed_name("connect", None) as name:
+        publish_service(LocalService(name, "connect", "running", os.getpid(), server.url, "own", "127.0.0.1:1"))
+        with pytest.raises(Unreachable):
+            get(CONNECT, context="far")
+    assert not server.requests
