@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep, RemoteStep
@@ -94,11 +95,15 @@ class PlansToTakeBack:
     def _as_left(self, plan: JournalledPlan) -> JournalledPlan:
         """The same plan, with the changes of later ones that stay in what it has left behind."""
         changes = [dict(one) for one in plan.document["changes"]]
+        verified = dict(plan.verified)
         for later in (change for one in reversed(self._left) for change in one.document["changes"]):
             for one in changes:
                 if (one["kind"], one["name"]) == (later["kind"], later["name"]) and one["after"] and later["after"]:
                     one["after"] = joined(one["after"], later["after"])
+                    if seen := verified.get(resource := Resource(one["kind"], one["name"])):
+                        verified[resource] = joined(seen, later["after"])
         found = copy(plan)
+        found.verified = verified
         found.document = {**plan.document, "changes": changes}
         return found
 
