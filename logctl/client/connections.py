@@ -285,8 +285,6 @@ class Client:
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
                 link.inherit(before)
-            if (sibling := next(iter(self._links.values()), None)) and sibling.state is State.READY:
-                link.negotiate_like(sibling)
             link.is_advertised = address not in self.bootstrap
             self._links[address] = link
             link.open()

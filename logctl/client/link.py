@@ -51,6 +51,8 @@ if TYPE_CHECKING:
 
 _FIRST_THAT_LEAVES_THE_WAIT_TO_CLIENTS: Final = 2
 """Version of ApiVersions, raised with all others by KIP-219."""
+_FIRST_API_VERSIONS: Final = 3
+"""Brokers since Apache Kafka 2.4 accept this version, and a refusal of a newer version would cost a round trip."""
 _NO_ANSWER: Final = "no answer to the connection attempt"
 _LOGIN_PAUSE_S: Final = 1.0
 _RENEW_AFTER: Final = 0.85
@@ -121,6 +123,7 @@ class Link:
         self._channel: Channel | None = None
         self._queue: deque[Call[Message]] = deque()
         self._conversation = ClientConversation(client_id, software=("logctl", __version__), peer=str(address))
+        self._conversation.api_versions_version = _FIRST_API_VERSIONS
         self._outgoing: deque[memoryview] = deque()
         self._unsent: deque[tuple[int, Call[Message]]] = deque()
         self._written_bytes = 0
@@ -193,10 +196,6 @@ class Link:
         if before._given_up:
             self._awaiting_since_s = before._awaiting_since_s
         self._throttled_until_s = before._throttled_until_s
-
-    def negotiate_like(self, other: Link) -> None:
-        """Begin with the version of ApiVersions that another broker has accepted, which saves a refusal."""
-        self._conversation.api_versions_version = other._conversation.api_versions_version
 
     def open(self, delay_s: float = 0.0) -> None:
         """Begin to connect. Name resolution is the one step that blocks."""

@@ -57,15 +57,17 @@ def alter_quota(
     from logctl.wire.stored.client_quota_record import EntityData
 
     need(cluster, "AlterClientQuotas", deadline)
+    obstacle = description_of(cluster, deadline).fact(Trait.USER_QUOTAS).obstacle if "user" in dict(entity) else ""
     if validate_only and not may_validate(cluster, deadline):
+        if obstacle:
+            cluster.warn_operator(f"{obstacle}; use --client-id")
         return None
     parts = [EntityData(*part) for part in entity]
     ops = [wire.OpData(key, value or 0.0, value is None) for key, value in limits.items()]
     request = wire.AlterClientQuotasRequest([wire.AlterClientQuotasRequestEntryData(parts, ops)], validate_only)
     for result in cluster.ask(request, deadline, item_codes("entries")).entries:
         subject = f"cannot change the quota of {name}"
-        obstacle = description_of(cluster, deadline).fact(Trait.USER_QUOTAS).obstacle
-        if result.error_code and obstacle and "user" in dict(entity):
+        if result.error_code and obstacle:
             return refusal(f"{subject}: {obstacle}", result.error_code, result.error_message, "use --client-id")
         return refusal_in(result, subject)
     return OperationFailed(f"the cluster reported no result for the quota of {name}: the quota may be unchanged")

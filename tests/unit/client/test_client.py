@@ -45,7 +45,7 @@ def test_the_newest_common_version_is_used() -> None:
         broker = cluster.brokers[1]
         broker.versions["Metadata"] = (0, 9)
         enter(broker.bootstrap)
-        assert [(name, version) for name, version, _ in broker.asked] == [("ApiVersions", 5), ("Metadata", 9)]
+        assert [(name, version) for name, version, _ in broker.asked] == [("ApiVersions", 3), ("Metadata", 9)]
 
 
 def test_a_newer_broker_gets_the_clients_newest_version() -> None:
@@ -72,7 +72,7 @@ def test_an_older_broker_gets_its_own_version(tells_range: bool) -> None:
         broker.answer("ApiVersions", answer)
         enter(broker.bootstrap)
         versions = [version for name, version, _ in broker.asked if name == "ApiVersions"]
-        assert versions == ([5, 2] if tells_range else [5, 0])
+        assert versions == ([3, 2] if tells_range else [3, 0])
         assert broker.asked[-1][:2] == ("Metadata", 8)
 
 

@@ -127,7 +127,7 @@ def test_a_reading_leaves_no_half_open_connection(cluster):
     assert ask(cluster, broker=2).groups == []
 
 
-def test_a_refused_version_is_not_offered_to_the_next_broker(brokers):
+def test_brokers_without_the_newest_api_versions_are_asked_once(brokers):
     def answer(request, version):
         rows = [ApiVersion(api_key=key, max_version=4) for key in (3, 16, API_VERSIONS)]
         refusal = ApiVersionsResponse(error_code=errors.UNSUPPORTED_VERSION, api_keys=rows)
@@ -138,4 +138,4 @@ def test_a_refused_version_is_not_offered_to_the_next_broker(brokers):
         cluster = Cluster(client)
         cluster.refresh(Deadline(30))
         ask(cluster, broker=2)
-    assert [broker.count("ApiVersions") for broker in brokers.brokers.values()] == [2, 1]
+    assert [broker.count("ApiVersions") for broker in brokers.brokers.values()] == [1, 1]
