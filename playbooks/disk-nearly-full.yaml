@@ -44,6 +44,9 @@ steps:
         change: config set
         with: {topic: ["${topic}"], settings: {local.retention.ms: "${to_ms(keep)}"}}
         when: chosen.local_retention_ms < 0 || chosen.local_retention_ms > to_ms(keep)
+  - name: the brokers report their disks
+    check: brokers.exists(b, b.disk_used != null)
+    otherwise: no broker reports how full its disk is, so nothing was deleted
   - name: the disks have room
     until: brokers.all(b, b.disk_used == null || b.disk_used < full)
     deadline: 10m

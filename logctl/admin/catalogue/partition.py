@@ -114,9 +114,12 @@ def list_(
     }
     wanted = {name for name, given in flags.items() if given}
     found = list_partitions(session.cluster, selection, session.deadline)
+    every = list(items_of(found))
+    if wanted - {"offline"} and every and not any(item["replicas"] for item in every):
+        session.front_end.warn("this cluster does not report replicas, so their faults are unknown")
     items = [
         item
-        for item in items_of(found)
+        for item in every
         if is_meant(item, meant)
         and (not wanted or not wanted.isdisjoint(item["faults"]))
         and (leader is None or item["leader"] == leader)

@@ -29,7 +29,7 @@ def classified_refusal(cluster: Cluster, trait: Trait, error: LogctlError, deadl
         return error
     if is_denied and not description.fact(trait).obstacle and not _has_right(cluster, trait, deadline):
         return error
-    return NotOffered(f"{description.sentence(Support.REFUSED, trait.value)} ({error.kafka_name})", VENDOR_HINT)
+    return NotOffered(description.sentence(Support.REFUSED, trait.value), VENDOR_HINT)
 
 
 def _has_right(cluster: Cluster, trait: Trait, deadline: Deadline) -> bool:

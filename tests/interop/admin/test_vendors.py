@@ -233,3 +233,14 @@ def test_a_replica_on_an_absent_broker_is_not_in_sync(site, monkeypatch):
     monkeypatch.setattr(site.models["redpanda"], "absent_broker", 3)
     partitions = site.run("redpanda", "partition list orders --under-replicated -o json").json["partitions"]
     assert [sorted(partition["isr"]) for partition in partitions] == [[1, 2], [1, 2]]
+
+
+def test_unreported_disks_and_replicas_are_not_called_fine(site):
+    assert "no broker reports" in site.run("event-hubs", "playbook run disk-nearly-full -p topic=orders -y", 1).err
+    assert "does not report replicas" in site.run("event-hubs", "partition list --under-replicated").err
+
+
+def test_the_dashboard_asks_for_no_permission_that_cannot_help(site, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", site.env["XDG_CONFIG_HOME"])
+    with dashboard("", "logdirs", context="confluent-cloud") as dash:
+        assert "not permitted" not in dash.wait_for("does not allow")

@@ -103,7 +103,13 @@ def test_a_full_disk_loses_the_old_records_of_one_topic(shell: PlaybookShell) ->
         given = ("-p", "topic=orders", "-p", f"full={(empty + disk_used(small)) / 2:.17f}")
         assert "the disk of broker 1 is " in small("playbook", "run", "disk-nearly-full", *given, "-y").out
         planned = small.json("playbook", "plan", "disk-nearly-full", *given)
-        assert [one["state"] for one in planned["steps"]] == ["nothing to do", "skipped", "nothing to do", "check"]
+        assert [one["state"] for one in planned["steps"]] == [
+            "nothing to do",
+            "skipped",
+            "nothing to do",
+            "check",
+            "check",
+        ]
 
 
 def disk_used(shell: PlaybookShell) -> float:
