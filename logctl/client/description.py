@@ -81,6 +81,8 @@ class ClusterDescription(NamedTuple):
 
     def topic_setting(self, name: str, listed: Collection[str] | None = None) -> ClusterFact:
         """Return the support for a topic setting. `listed`: the settings that the cluster lists for a topic."""
+        if self.vendor and not re.fullmatch(self.vendor.editable, name):
+            return self._from_table(name, name, Support.REFUSED)
         if self.is_standard or name in (listed or ()):
             return self._from_table(name, name, Support.OFFERED)
         return self._from_table(name, name, Support.UNKNOWN if listed is None else Support.IGNORED)

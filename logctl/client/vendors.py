@@ -33,6 +33,7 @@ class Trait(Enum):
     QUORUM = "reading the metadata quorum"
     REASSIGNMENT = "reassignments"
     THROTTLES = "replication throttles"
+    POLICY_CHANGE = "changing the cleanup.policy of an existing topic"
     QUOTAS = "quotas"
     USER_QUOTAS = "quotas for users"
 
@@ -40,13 +41,15 @@ class Trait(Enum):
 class Vendor(NamedTuple):
     """A kind of cluster, recognised by a regular expression for its cluster id or for a broker's host name.
 
-    `facts` has the support and the source for each trait, or for the name of a topic setting.
+    `facts` has the support and the source for each trait, or for the name of a topic setting. `editable`: a regular
+    expression for the topic settings that the cluster accepts at all.
     """
 
     name: str
     facts: Mapping[Trait | str, tuple[Support, str]]
     cluster_id: str = ""
     host: str = ""
+    editable: str = ".*"
 
 
 _REDPANDA: Final = "redpanda-data/redpanda of December 2024, src/v/kafka/server"
@@ -84,9 +87,10 @@ VENDORS: Final = (
             Trait.THROTTLES: (Support.REFUSED, f"{_MSK}, serverless-config.md"),
             Trait.REASSIGNMENT: _NO_SOURCE,
             Trait.QUOTAS: _NO_SOURCE,
-            "min.cleanable.dirty.ratio": (Support.REFUSED, f"{_MSK}, serverless-config.md"),
+            Trait.POLICY_CHANGE: (Support.REFUSED, f"{_MSK}, serverless-config.md, which also gives `editable`"),
         },
         host=r".*\.kafka-serverless\..*",
+        editable=r"cleanup\.policy|compression\.type|max\.message\.bytes|message\.timestamp\..*|retention\..*",
     ),
     Vendor(
         "kfake",

@@ -15,7 +15,7 @@ from logctl.admin.access.unmatchable import acl_mismatches, principal_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
@@ -85,6 +85,12 @@ def rules_seen(snapshot: Snapshot) -> list[Rule]:
     """Return all rules of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     return [] if state is None else [rule_from(fields) for fields in state["rules"]]
+
+
+def refuse_unlisted_numbers(principals: Sequence[str], session: Session) -> None:
+    """Raise UsageError if a listing asks for the number of an account whose ACLs are listed by its name."""
+    if any(map(is_account_number, principals)):
+        _refuse_account_numbers(principals, observe(session, SnapshotRequest(resources=(EVERY,))))
 
 
 def _refuse_account_numbers(principals: Iterable[str], snapshot: Snapshot) -> None:

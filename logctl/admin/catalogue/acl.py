@@ -65,9 +65,10 @@ def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", 
     Replaces kafka-acls --list.
     """
     from logctl.admin.access.acl_rules import Filter
-    from logctl.admin.access.acls import further_acls_note, list_rules, no_match
+    from logctl.admin.access.acls import further_acls_note, list_rules, no_match, refuse_unlisted_numbers
 
     chosen = acl_filter(wanted, pattern)
+    refuse_unlisted_numbers(chosen.principals, session)
     every = list_rules(session.cluster, Filter(), session.deadline)
     rules = [rule for rule in every if chosen.matches(rule)]
     if further := further_acls_note(chosen, every):

@@ -66,6 +66,6 @@ def _reduced(change: Change, now: Snapshot, settings: TopicSettings, description
                 remains.append(Remains(warning("unknown", message, topic=topic)))
     if ignored:
         message = f"topic {topic}: {description.sentence(Support.IGNORED, ', '.join(ignored))}"
-        advice = f"`logctl topic describe {topic}` shows what applies"
+        advice = f"leave that out of the command or file; `logctl topic describe {topic}` shows what applies"
         remains.append(Remains(warning("settings-ignored", message, advice, topic=topic), fails=True))
     return ReducedChange(change._replace(after=after), tuple(remains))

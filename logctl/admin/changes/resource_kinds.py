@@ -27,6 +27,7 @@ _KAFKA: Final = (
             "retention:of_unused_retention",
             "retention:of_disabled_tiering",
             "topics:of_new_topics",
+            "topics:of_unsupported_settings",
             "topics:of_write_tolerance",
             "topics:of_added_partitions",
             "topics:of_batch_limit",

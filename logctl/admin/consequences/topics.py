@@ -16,7 +16,7 @@ from logctl.admin.topics.min_isr import tolerance_text
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
-from logctl.client.description import description_of
+from logctl.client.description import Support, Trait, description_of
 
 _MIN_ISR: Final = "min.insync.replicas"
 _MAX_BATCH: Final = "max.message.bytes"
@@ -53,6 +53,23 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
                 {"topics": topics, "replication_factor": factor, "min_insync_replicas": minimum},
                 f"keep {_MIN_ISR} below the replication factor" if is_harmful else "",
             )
+
+
+def of_unsupported_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the topic settings that the cluster is known to refuse or to ignore. An ignored setting is only a note,
+    because the result of the change names that setting."""
+    changes = [change for change in plan.changes if change.resource.kind == "topic" and _configs(change)]
+    if not changes:
+        return
+    description = description_of(session.cluster, session.deadline)
+    facts = [
+        description.topic_setting(name) for name in sorted({name for change in changes for name in _configs(change)})
+    ]
+    if any(change.before is not None and "cleanup.policy" in _configs(change) for change in changes):
+        facts.append(description.fact(Trait.POLICY_CHANGE))
+    for fact in facts:
+        if fact.obstacle:
+            yield (warning if fact.support is Support.REFUSED else note)("setting-unsupported", fact.obstacle)
 
 
 @notes_only

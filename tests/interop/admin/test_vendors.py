@@ -244,3 +244,12 @@ def test_the_dashboard_asks_for_no_permission_that_cannot_help(site, monkeypatch
     monkeypatch.setenv("XDG_CONFIG_HOME", site.env["XDG_CONFIG_HOME"])
     with dashboard("", "logdirs", context="confluent-cloud") as dash:
         assert "not permitted" not in dash.wait_for("does not allow")
+
+
+def test_settings_that_are_known_to_fail_are_named(site):
+    refused = site.run("msk-serverless", "config set --topic orders segment.ms=1h cleanup.policy=compact -y", 1).err
+    assert "does not allow segment.ms" in refused
+    assert "does not allow changing the cleanup.policy" in refused
+    preview = site.run("redpanda", "topic create planned --config min.insync.replicas=1 --dry-run")
+    assert "ignores min.insync.replicas" in preview.out + preview.err
+    assert "account number" in site.run("confluent-cloud", "acl list --principal User:123456", 2).err
