@@ -65,7 +65,9 @@ def come_and_go(cluster: Connected, names: Iterator[str]) -> Script:
 
 
 @pytest.mark.slow
-def test_deleted_topics_leave_nothing_in_memory() -> None:
+def test_deleted_topics_leave_nothing_in_memory(monkeypatch: pytest.MonkeyPatch) -> None:
+    for span in ("KEPT_MS", "_EXPIRY_INTERVAL_MS", "_SAMPLE_MS"):  # the clients' rates must expire within SETTLE_S
+        monkeypatch.setattr(f"logctl.engine.broker.client_table.{span}", 500)
     cluster = Connected()
     grown: list[Counter[str]] = []
 

@@ -58,6 +58,7 @@ class RemoteHost(NamedTuple):
     listeners: tuple[str, ...] = ()
     settings: Mapping[str, str] = MappingProxyType({})
     ssh: SshOptions = SshOptions()
+    known_hosts_files: tuple[str, ...] = ()
 
     @property
     def login_name(self) -> str:
@@ -105,6 +106,7 @@ def _host(name: str, fields: Mapping[str, Any]) -> RemoteHost:
         listeners=tuple(fields.get("listeners", ())),
         settings={name: value.strip() for name, value in fields["settings"].items()},
         ssh=found.options,
+        known_hosts_files=found.known_hosts_files,
     )
 
 
@@ -123,7 +125,16 @@ def jump_host(text: str, hosts: Mapping[str, RemoteHost]) -> RemoteHost:
     port = int(named[3] or found.port or SSH_PORT)
     jump = before or found.jump
     user = named[1] or found.user
-    return RemoteHost(text, found.host, port, user, jump=jump, identities=found.identities, ssh=found.options)
+    return RemoteHost(
+        text,
+        found.host,
+        port,
+        user,
+        jump=jump,
+        identities=found.identities,
+        ssh=found.options,
+        known_hosts_files=found.known_hosts_files,
+    )
 
 
 def jump_hosts(host: RemoteHost, hosts: Mapping[str, RemoteHost]) -> list[RemoteHost]:

@@ -59,8 +59,6 @@ class SshOptions(NamedTuple):
     proxy_name: str = ""
     host_key_alias: str = ""
     ignored: tuple[str, ...] = ()
-    known_hosts_files: tuple[str, ...] = ()
-    """Those of UserKnownHostsFile, which only a tunnel reads."""
 
 
 class SshHost(NamedTuple):
@@ -72,6 +70,8 @@ class SshHost(NamedTuple):
     identities: tuple[str, ...] = ()
     jump: str | None = None
     options: SshOptions = SshOptions()
+    known_hosts_files: tuple[str, ...] = ()
+    """Those of UserKnownHostsFile, which only a tunnel reads."""
 
 
 def ssh_host(name: str, user: str | None = None) -> SshHost:
@@ -99,11 +99,11 @@ def ssh_host(name: str, user: str | None = None) -> SshHost:
         name if command else "",
         found.get("hostkeyalias", ""),
         tuple(spellings[key] for key, value in found.items() if _is_ignored(key, value)),
-        tuple(map(os.path.expanduser, found.get("userknownhostsfile", "").replace("%d", "~").split())),
     )
     identities = tuple(os.path.expanduser(one) for one in found.get("identityfile", ()))
     jump = proxy.removeprefix("ssh://") if kind == "proxyjump" else ""
-    return SshHost(found["hostname"], port, found.get("user"), identities, jump or None, options)
+    known_hosts = tuple(map(os.path.expanduser, found.get("userknownhostsfile", "").replace("%d", "~").split()))
+    return SshHost(found["hostname"], port, found.get("user"), identities, jump or None, options, known_hosts)
 
 
 def _is_ignored(key: str, value: object) -> bool:

@@ -19,7 +19,7 @@ def test_a_move_counts_and_copies_only_the_local_part(tmp_path: Path) -> None:
         values = logctl.fill("orders", 100, replicas=[[1]])
         before = logctl.tier("orders", "--partitions")
         planned = logctl.text("reassign plan --replication-factor orders=2")
-        assert f"copies {size_text(before['local_bytes'])};" in planned
+        assert f"the reassignment copies {size_text(before['local_bytes'])}" in planned
         logctl("partition move orders:0 --to 2 -y")
         after = logctl.tier("orders", "--partitions")
         assert (after["leader"], after["start_offset"]) == (2, 0)

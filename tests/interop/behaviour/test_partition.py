@@ -128,7 +128,7 @@ def test_a_move_is_shown_and_is_no_outage(logctl: Logctl, moving: str) -> None:
     [topic] = logctl("topic", "describe", moving, "-o", "json").json["topics"]
     [row] = topic["partitions"]
     assert (row["replicas"], row["adding"], row["removing"]) == ([1, 2, 3], [3], [])
-    assert topic["replication_factor"] == 2
+    assert topic["replication_factor"] == 3, "the target of the move"
     assert "ADDING  REMOVING" in logctl("topic", "describe", moving).out
     assert logctl("topic", "describe", moving, "--under-replicated-partitions", "-o", "name").out == ""
     assert logctl("partition", "list", moving, "--under-replicated", "-o", "name").out == ""

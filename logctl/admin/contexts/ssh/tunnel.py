@@ -108,7 +108,7 @@ class SshTunnel:
         try:
             for host in self._hosts:
                 connection = SshConnection(host, timeout_s, self._connections[-1] if self._connections else None)
-                files = [SYSTEM_FILE, *map(Path, host.ssh.known_hosts_files)]
+                files = [SYSTEM_FILE, *map(Path, host.known_hosts_files)]
                 connection.login(KnownHosts(None, files, _ssh_command(host)), self._passphrase)
                 self._connections.append(connection)
         except BaseException:
