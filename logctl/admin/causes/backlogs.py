@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from types import MappingProxyType
@@ -23,6 +24,8 @@ from logctl.common.errors import LogctlError
 
 _FETCH_LIMIT: Final = 2000
 """New positions in a round. A single run needs all their ages to see which records are about to expire."""
+_START_S: Final = 30.0
+"""A new share or streams group gets no work until the brokers have created its internal topics."""
 
 
 class GroupReadings(NamedTuple):
@@ -34,6 +37,21 @@ class GroupReadings(NamedTuple):
     share_groups: Sequence[GroupLag] = ()
 
 
+class UnassignedGroups:
+    """Times how long groups have been without work. `is_starting`: a group of the last round was held back."""
+
+    def __init__(self) -> None:
+        self._since_s: dict[str, float] = {}
+        self.is_starting = False
+
+    def lasting(self, groups: Sequence[GroupLag], at_s: float) -> list[GroupLag]:
+        """Take the unassigned groups of a round, and return those that have had the time to start."""
+        self._since_s = {lag.group.name: self._since_s.get(lag.group.name, at_s) for lag in groups}
+        lasting = [lag for lag in groups if at_s - self._since_s[lag.group.name] >= _START_S]
+        self.is_starting = len(lasting) < len(groups)
+        return lasting
+
+
 class BacklogReader:
     """Samples all groups in each round. `failures`: what the last round could not measure. `positions`: the members
     and offsets of the last round, which stay equal while the groups are idle."""
@@ -42,18 +60,23 @@ class BacklogReader:
         self._monitor = LagMonitor(GroupSelection(), fetch_limit=_FETCH_LIMIT)
         self.failures: Mapping[str, LogctlError] = {}
         self.positions: object = None
+        self._unassigned = UnassignedGroups()
         self._monitor.read_meanwhile = self._read_retention_ahead
         self._retention_ahead: dict[str, RetentionRules] = {}
 
-    def read(self, cluster: Cluster, deadline: Deadline) -> GroupReadings:
+    def read(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = False) -> GroupReadings:
+        """Take a sample. `is_watcher`: further samples will follow, so a group that starts is not reported."""
         groups, self.failures, _ = self._monitor.look(cluster, deadline, of_faults=True)
         self.positions = [(lag.group, [(row.committed, row.log_end) for row in lag.partitions]) for lag in groups]
-        if any(lag.group.members and lag.total for lag in groups):
-            self.positions = None  # a stall must be timed
+        unassigned = list(filter(_is_unassigned, groups))
+        if is_watcher:
+            unassigned = self._unassigned.lasting(unassigned, time.monotonic())
+        if self._unassigned.is_starting or any(lag.group.members and lag.total for lag in groups):
+            self.positions = None  # a start or a stall must be timed
         shares = {group.group.name: group for group in groups if group.group.kind == SHARE}
         return GroupReadings(
             backlogs_of(map(self._monitor.judge, groups)),
-            list(filter(_is_unassigned, groups)),
+            unassigned,
             {
                 name: topic.for_reader_of({entry.topic for entry in shares[name].partitions})
                 for name, topic in dead_letter_topics(cluster, shares, deadline).items()

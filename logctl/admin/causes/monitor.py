@@ -81,7 +81,7 @@ class CauseMonitor:
             self._log_dir_paths.update(log_dir_paths(view))
         quota, limits = together(
             cluster,
-            lambda: self._read_groups(cluster, view, _share_of(session.deadline)),
+            lambda: self._read_groups(cluster, view, _share_of(session.deadline), session.watched),
             lambda: self._read_left_remedies(cluster, view, session.deadline),
         )[1]
         now_ms = int(self._clock() * 1000)
@@ -123,7 +123,7 @@ class CauseMonitor:
                 return quota, self._emergency_limits.read(cluster, now_ms, _share_of(deadline))
         return quota, {}
 
-    def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> None:
+    def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline, is_watcher: bool) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
         if not self._complete or self._reuse.is_fresh("lag", view.taken_s):
             return
@@ -134,7 +134,7 @@ class CauseMonitor:
             return
         before_bytes = cluster.client.traffic_bytes
         with self._reading(_GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
-            groups = self._reader.read(cluster, deadline)
+            groups = self._reader.read(cluster, deadline, is_watcher=is_watcher)
             if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
                 self._unread[_GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
             backlogs = groups.backlogs

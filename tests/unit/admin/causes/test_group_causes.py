@@ -19,6 +19,7 @@ from support.fakes.cluster_views import (
     titles,
 )
 
+from logctl.admin.causes.backlogs import UnassignedGroups
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.causes.listing import HEALTH, health_item
@@ -231,3 +232,11 @@ def test_a_share_group_without_the_state_topic_is_a_cause_if_the_user_could_see_
     group = Group("jobs", "share", "Stable", "share", "", NOWHERE, (MEMBER._replace(subscribed=("orders",)),))
     found = causes_of(Evidence(view, [], NOW_MS, unassigned_groups=[GroupLag(group, ())]))
     assert [cause["kind"] for cause in found].count("group-not-ready") == count
+
+
+def test_a_watcher_gives_a_new_group_the_time_to_get_its_internal_topics():
+    jobs = [GroupLag(Group("jobs", "share", "Stable", "share", "", NOWHERE, (MEMBER,)), ())]
+    unassigned = UnassignedGroups()
+    rounds = [(0, jobs), (5, []), (40, jobs), (69, jobs), (70, jobs)]
+    seen = [(unassigned.lasting(groups, at_s), unassigned.is_starting) for at_s, groups in rounds]
+    assert seen == [([], True), ([], False), ([], True), ([], True), (jobs, False)]
