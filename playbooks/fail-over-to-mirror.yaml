@@ -16,7 +16,7 @@ steps:
     check: mirrors.exists(m, m.name == mirror)
     otherwise: this cluster is not the target of a mirror ${mirror}; see `logctl mirror list`
   - name: this cluster can take the applications
-    check: cluster.offline_partitions == 0 && cluster.under_min_isr == 0
+    check: cluster.offline_partitions == 0 && (!cluster.reports_replicas || cluster.under_min_isr == 0)
     otherwise: some partitions of this cluster cannot be written; see `logctl cluster health`
   - tell: ${mirrors.filter(m, m.name == mirror)[0].account}
   - name: nothing is left behind without a decision

@@ -75,6 +75,7 @@ class ClusterFacts(TypedDict):
         int, "number of partitions that refuse writes with acks=all; `under_replicated` if that is unknown"
     ]
     moving: Annotated[int | None, "number of partitions that are being reassigned; null if not reported"]
+    reports_replicas: Annotated[bool, "false if the cluster lists its partitions without their replicas"]
 
 
 def _cluster_facts(view: ClusterView) -> ClusterFacts:
@@ -90,6 +91,7 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
         "under_replicated": counts.under_replicated,
         "under_min_isr": counts.under_replicated if "min_isr" in view.unseen else counts.under_min_isr,
         "moving": None if "moves" in view.unseen else len(view.moves),
+        "reports_replicas": bool(holding) or not any(topic.partitions for topic in view.topics.values()),
     }
 
 
@@ -129,6 +131,7 @@ class HealthFacts(TypedDict):
     subject: str
     sentence: str
     hint: str
+    offered: Annotated[bool, "false if the finding only says that the cluster does not offer the check"]
 
 
 def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
@@ -140,7 +143,8 @@ def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
     findings = [
         found._replace(severity=FindingSeverity.WARNING) if found.missing_right else found for found in judge(view)
     ]
-    return health_item(HealthReport(view, findings), [])["findings"]
+    entries = health_item(HealthReport(view, findings), [])["findings"]
+    return [{**entry, "offered": not finding.is_not_offered} for entry, finding in zip(entries, findings, strict=True)]
 
 
 def _causes_of_brokers(item: Mapping[str, Any]) -> list[Cause]:

@@ -179,6 +179,7 @@ class Snapshot(NamedTuple):
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     is_logctl: bool = False
+    offers_reassignment: bool = True
 
     @property
     def complete(self) -> bool:
@@ -274,6 +275,7 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
     settings = _settings_of(cluster, there, ahead, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
     seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, types=types)
+    seen = seen._replace(offers_reassignment=cluster.offers("AlterPartitionReassignments"))
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 

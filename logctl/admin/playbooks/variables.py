@@ -15,6 +15,7 @@ from logctl.admin.playbooks.model import MACHINE, ROWS, CheckStep, LoopStep, Rem
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
+from logctl.admin.playbooks.unreported import known_truth
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN
 
@@ -63,7 +64,7 @@ class PlaybookVariables:
 
     def truth(self, condition: Expression, session: Session) -> bool:
         """Raises OperationFailed."""
-        return evaluate(condition.truth, condition.names, self._read(condition.names, session))
+        return evaluate(partial(known_truth, condition), condition.names, self._read(condition.names, session))
 
     def with_rows(self, kind: CheckStep, session: Session) -> PlaybookVariables:
         """The variables of a check, with the present result of its query if it has one."""
@@ -83,7 +84,8 @@ class PlaybookVariables:
             found = observed(session, [f"{loop.noun}s"], self._projection)[f"{loop.noun}s"]
         if (where := loop.where) is not None:
             outer = self._read(where.names - {loop.variable}, session)
-            found = [one for one in found if evaluate(where.truth, where.names, {**outer, loop.variable: one})]
+            holds = partial(known_truth, where)
+            found = [one for one in found if evaluate(holds, where.names, {**outer, loop.variable: one})]
         return sorted(found, key=ORDERS[loop.noun][loop.order])
 
     def _read(self, names: frozenset[str], session: Session) -> dict[str, Any]:

@@ -31,7 +31,7 @@ from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
 from logctl.admin.topics.service_topics import ServiceTopic
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.client.admin.users import User
 from logctl.client.names import near_names
@@ -200,6 +200,7 @@ def _declared_topics(declared: Declared) -> list[_TopicItem]:
 def _topics(declared: Declared, snapshot: Snapshot, service_topics: Mapping[str, ServiceTopic]) -> KindPlan:
     part = _part()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
+    unverified: list[str] = []
     for declaration, where in _declared_topics(declared):
         wanted = _without_moves(declaration, where, part)
         part.warnings.extend(_unknown_settings(wanted, where, settings))
@@ -210,8 +211,15 @@ def _topics(declared: Declared, snapshot: Snapshot, service_topics: Mapping[str,
         elif topic.internal:
             part.refused.append(f"{where}: topic {topic.name} is an internal topic and cannot be declared")
         else:
-            part.refused.extend(_impossible(wanted, topic, where))
+            part.refused.extend(_impossible(wanted, topic, where, snapshot))
+            if wanted.replication_factor is not None and not topic.replication_factor:
+                unverified.append(topic.name)
             _compare_topic(part, wanted, topic, snapshot)
+    if unverified:
+        part.warnings.append(
+            f"the declared replication factor of {listed(unverified)} is neither checked nor applied: "
+            "this cluster does not report replicas"
+        )
     names = {item.wanted.name for item in _declared_topics(declared)}
     part.warnings.extend(declared.scope_warnings("topics", snapshot.topics))
     scopes = [scope for owner in declared.owners for scope in owner.scopes]
@@ -274,7 +282,7 @@ def undeclared_names(
     return tuple(names)
 
 
-def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str]:
+def _impossible(wanted: DeclaredTopic, topic: Topic, where: str, snapshot: Snapshot) -> Iterator[str]:
     have, factor = len(topic.partitions), topic.replication_factor
     if wanted.partitions is not None and wanted.partitions < have:
         yield (
@@ -290,10 +298,12 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str
             + (f", and declare {safest}" if safest != wanted.replication_factor else "")
         )
     elif factor and wanted.replication_factor not in (None, factor):
+        advice = f"run `logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first, or"
+        if not snapshot.offers_reassignment:
+            advice = "this cluster does not offer reassignments, so"
         yield (
-            f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: run "
-            f"`logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first, or declare "
-            f"{factor}"
+            f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: "
+            f"{advice} declare {factor}"
         )
 
 

@@ -215,6 +215,11 @@ def test_topics_without_replica_lists_can_be_created_exported_and_planned(site, 
     assert "cannot be verified" in site.run("event-hubs", "topic create hub --replication-factor 2").err
     (tmp_path / "state.yaml").write_bytes(site.run("event-hubs", "state export").data)
     site.run("event-hubs", f"state plan {tmp_path}/state.yaml --exit-code")
+    declared = (tmp_path / "state.yaml").read_text()
+    (tmp_path / "state.yaml").write_text(re.sub(r"(?m)^( +)partitions:", r"\1replication_factor: 2\n\g<0>", declared))
+    plan = site.run("event-hubs", f"state plan {tmp_path}/state.yaml")
+    assert "neither checked nor applied" in plan.out + plan.err
+    assert "does not offer reassignments" in site.run("warpstream", f"state plan {tmp_path}/state.yaml", 1).err
 
 
 def test_replicas_move_without_throttles_and_elections(site):
@@ -238,6 +243,9 @@ def test_a_replica_on_an_absent_broker_is_not_in_sync(site, monkeypatch):
 def test_unreported_disks_and_replicas_are_not_called_fine(site):
     assert "no broker reports" in site.run("event-hubs", "playbook run disk-nearly-full -p topic=orders -y", 1).err
     assert "does not report replicas" in site.run("event-hubs", "partition list --under-replicated").err
+    assert "does not report replicas" in site.run("event-hubs", "playbook run preferred-leaders -y", 1).err
+    report = site.run("event-hubs", "playbook run weekly-health-report").out
+    assert (report.count("does not"), report.count("replicas unknown")) == (1, 3)
 
 
 def test_the_dashboard_asks_for_no_permission_that_cannot_help(site, monkeypatch):
