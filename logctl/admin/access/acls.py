@@ -196,6 +196,14 @@ class Revoke(NamedTuple):
                         f"no ACL has the literal name {name}, so the access to that prefix would stay",
                         f"to select the prefix, use the name {name[:-1]} with --pattern prefixed",
                     )
+                of_kind = filter(self.wanted._replace(resources=((kind, None),)).matches, rules)
+                if names := sorted(
+                    {rule.resource_name for rule in of_kind if rule.resource_name.startswith(name[:-1])}
+                ):
+                    raise UsageError(
+                        f"an ACL's name is no pattern, so the ACLs on {listed(names)} would stay",
+                        f"name each {kind} instead of {name}",
+                    )
 
     def _requested(self, rules: Sequence[Rule]) -> Iterator[Rule]:
         """Yield the access that the filter names, as ACLs that need not exist. What the filter leaves open is taken

@@ -81,7 +81,7 @@ def tested_duties(cluster: Cluster, unusable: set[int], deadline: Deadline) -> l
         elif cluster.is_read_only and duty.name != "lag":
             limits = [("no", "the context or LOGCTL_READ_ONLY refuses changes")]
         verdict = min((verdict for verdict, _ in limits), key=_WORST_FIRST.index, default=_WORST_FIRST[-1])
-        reasons = dict.fromkeys(reason for level, reason in limits if level == verdict)
+        reasons = dict.fromkeys(reason for level, reason in limits if level == verdict or verdict == "partly")
         items.append({"name": duty.name, "possible": verdict, "reason": "; ".join(reasons)})
     return items
 

@@ -156,7 +156,8 @@ def _broker_down(
     if not damage.topics[broker]:
         detail = f"broker {broker} holds no replicas"
     if error := _route_error(evidence, broker):
-        detail = f"{error.message}; the cluster lists the broker as running, with {counted(offline, 'leader')}"
+        leaders = sum(entry.leader == broker for topic in view.topics.values() for entry in topic.partitions)
+        detail = f"{error.message}; the cluster lists the broker as running, with {counted(leaders, 'leader')}"
     if (fault := evidence.faults.get(broker)) and fault.full_volume:
         detail = f"{fault.full_volume}; {detail}"
     elif _log_dir_fault(view, broker):

@@ -26,7 +26,7 @@ from logctl.admin.changes.state_check import (
 )
 from logctl.admin.changes.tier_undo import without_lower_retention
 from logctl.admin.plugins import load
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import OperationFailed, StalePlan
 from logctl.security.secrets import concealed
 
 
@@ -92,7 +92,11 @@ class UndoPlan(NamedTuple):
         for kind in dict.fromkeys(change.resource.kind for change in there.changes):
             if check := resource_kind(kind).check_undo:
                 load(check)([change for change in there.changes if change.resource.kind == kind], snapshot)
-        states = standings(there, snapshot)
+        try:
+            states = standings(there, snapshot)
+        except StalePlan as error:
+            hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
+            raise StalePlan(error.message, hint) from error
         self._refuse_made_again(there, snapshot)
         begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
         untouched = ChangeState.OPEN, ChangeState.VANISHED

@@ -308,6 +308,8 @@ def test_a_star_in_a_revocation_leads_to_the_prefix_that_stays() -> None:
     prefix = rule()._replace(resource_name="pay", pattern_type="prefixed")
     with pytest.raises(UsageError, match="the access to that prefix would stay"):
         Revoke(Filter(resources=(("topic", "pay*"),))).plan(seen(prefix))
+    with pytest.raises(UsageError, match="the ACLs on payments would stay"):
+        Revoke(Filter(resources=(("topic", "pay*"),))).plan(seen(rule()._replace(resource_name="payments")))
     assert str(prefix) in Revoke(Filter(resources=(("topic", "*"),))).plan(seen(prefix)).notes[0]
 
 
