@@ -150,22 +150,30 @@ def oversized_batches(
     subject: Subject, limit: float, window_s: int, topics: Sequence[str], largest: Mapping[str, int]
 ) -> Iterator[Consequence]:
     """Yield that Apache Kafka never delivers a batch that exceeds the bytes of a whole quota window. `largest`: the
-    largest recent batch of those of the consumers' `topics` that could be read."""
+    largest recent batch of those of the consumers' `topics` that could be read. Small recent batches are no
+    assurance: the same producer fills larger batches in a burst."""
     allowed = limit * window_s
     rule = f"Apache Kafka delivers no batch above {size_text(allowed)}, which is {window_s} s of this quota"
     if blocked := sorted(topic for topic in topics if largest.get(topic, 0) > allowed):
         size_bytes = max(largest[topic] for topic in blocked)
-        enough = math.ceil(1.1 * size_bytes / window_s / 1024) * 1024  # the response's other fields count too
         yield warning(
             "quota-below-batch",
             f"consumers of {listed(blocked)} stop at a batch of {size_text(size_bytes)}: {rule}",
-            f"to let them read: {_set_command(subject, {CONSUME_RATE: enough})}",
+            f"to let them read: {_command_for_batch(subject, size_bytes, window_s)}",
             entity=str(subject),
             topics=blocked,
             batch_bytes=size_bytes,
         )
-    elif allowed < _USUAL_BATCH_MAX_BYTES and (not topics or any(topic not in largest for topic in topics)):
-        yield note("quota-batch-limit", f"{rule}; a consumer stops at such a batch", entity=str(subject))
+    elif allowed < _USUAL_BATCH_MAX_BYTES:
+        command = _command_for_batch(subject, _USUAL_BATCH_MAX_BYTES, window_s)
+        advice = f"to allow batches of {size_text(_USUAL_BATCH_MAX_BYTES)}: {command}"
+        yield warning("quota-batch-limit", f"{rule}; a consumer stops at such a batch", advice, entity=str(subject))
+
+
+def _command_for_batch(subject: Subject, batch_bytes: int, window_s: int) -> str:
+    """Return the command that sets the lowest rate at which such a batch is delivered."""
+    rate = math.ceil(1.1 * batch_bytes / window_s / 1024) * 1024  # the response's other fields count too
+    return _set_command(subject, {CONSUME_RATE: rate})
 
 
 def _set_command(subject: Subject, limits: Mapping[str, float]) -> str:

@@ -66,7 +66,8 @@ def test_clients_that_share_a_limit_are_added_up_on_each_broker(subject, other, 
 
 
 @pytest.mark.parametrize(
-    ("largest", "kinds"), [({"t": 10_241}, ["quota-below-batch"]), ({"t": 9000}, []), ({}, ["quota-batch-limit"])]
+    ("largest", "kinds"),
+    [({"t": 10_241}, ["quota-below-batch"]), ({"t": 9000}, ["quota-batch-limit"]), ({}, ["quota-batch-limit"])],
 )
 def test_a_batch_is_compared_with_the_quota_window(largest, kinds):
     assert [row.kind for row in oversized_batches(APP, 1024, 10, ["t"], largest)] == kinds
@@ -90,3 +91,10 @@ def test_only_settings_that_exclude_logins_count(protocol, settings, expected):
         "listener.security.protocol.map": f"OUT:{protocol},CONTROLLER:SASL_SSL",
     }
     assert lacks_logins(usual | settings) is expected
+
+
+def test_a_limit_that_a_later_batch_can_exceed_is_a_warning_with_a_sufficient_rate() -> None:
+    (entry,) = oversized_batches(APP, 60 * 1024, 10, ["t"], {"t": 100})
+    assert entry.document()["severity"] == "warning"
+    assert "consumer_byte_rate=113KiB" in entry.advice
+    assert not list(oversized_batches(APP, 113 * 1024, 10, ["t"], {"t": 2**20}))
