@@ -52,6 +52,7 @@ def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from _own_losses(changes, operator, settings)
     yield from access_rows(changes, topics)
     yield from overruled(requested_transition(plan, present, settings))
+    yield from left_open(transition)
     yield from kept_by_cluster(transition, operator)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
@@ -69,7 +70,7 @@ def check_access(plan: Plan, session: Session) -> Iterator[Remains]:
     kept = list(overruled(requested))
     if added or removed:
         changed = requested_transition(plan._replace(aims={}), present, settings)
-        kept += kept_by_cluster(changed, _operator(session))
+        kept += [*left_open(changed), *kept_by_cluster(changed, _operator(session))]
     else:
         kept += [*left_open(requested)] or kept_by_cluster(requested, _operator(session))
     yield from (Remains(entry) for entry in kept if entry.severity is Severity.WARNING)

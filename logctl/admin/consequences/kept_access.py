@@ -111,15 +111,17 @@ def _ending_advice(group: Sequence[_KeptAccess]) -> str:
 
 
 def left_open(transition: AclTransition) -> Iterator[Consequence]:
-    """Yield the resources of a revocation that everyone may use because they have no ACL."""
-    revoked = (rule for rule in transition.removed if rule.permission == "allow")
-    resources = list(dict.fromkeys(rule.resource for rule in revoked if transition.may_be_open_after(rule)))
-    if resources:
-        message = f"access to {listed(resources)} stays allowed for everyone (no ACL, and {ALLOW_WITHOUT_ACL}=true)"
-        if transition.settings.allow_without_acl is None:
-            message = (
-                f"no ACL covers {listed(resources)}: everyone keeps access if {ALLOW_WITHOUT_ACL}=true, which the "
-                "brokers do not show"
-            )
+    """Yield that the principals of a revocation keep their access to the resources that have no ACL."""
+    revoked = [rule for rule in transition.removed if rule.permission == "allow" and transition.may_be_open_after(rule)]
+    if revoked:
+        resources, principals = (
+            sorted({rule.resource for rule in revoked}),
+            sorted({rule.principal for rule in revoked}),
+        )
+        condition = "if" if transition.settings.allow_without_acl is None else "because"
+        message = (
+            f"{listed(principals)} {'keeps' if len(principals) == 1 else 'keep'} access to {listed(resources)} "
+            f"without an ACL, {condition} {ALLOW_WITHOUT_ACL}=true"
+        )
         advice = "to close a resource, give its intended clients their ACLs with `logctl acl grant`"
-        yield warning("access-open", message, advice, resources=resources)
+        yield warning("access-open", message, advice, resources=resources, principals=principals)

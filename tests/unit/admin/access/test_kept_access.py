@@ -11,7 +11,7 @@ from logctl.admin.access.acls import EVERY, Grant, Revoke, further_acls_note
 from logctl.admin.access.unmatchable import acl_mismatches, quota_mismatches
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.consequences.kept_access import overruled, requested_transition
+from logctl.admin.consequences.kept_access import left_open, overruled, requested_transition
 from logctl.security.distinguished_name import brokers_spelling
 
 READ = Rule("User:a", "*", "topic", "shop.orders", "literal", "read", "allow")
@@ -62,6 +62,16 @@ def test_a_revocation_warns_exactly_if_the_access_stays():
         left = [rule for rule in rules if not operation.wanted.matches(rule)]
         decision = explain(left, AccessCase("User:a", "", "read", "topic", "shop.orders"), AuthorizerSettings())
         assert bool(warnings(operation, rules)) == (decision.allowed is not False), rules
+
+
+@pytest.mark.parametrize(("is_open", "conditions"), [(True, ["because"]), (None, ["if"]), (False, [])])
+def test_a_user_keeps_access_to_an_open_resource_whose_last_acl_is_revoked(is_open, conditions):
+    plan = revoke("shop.orders").plan(Snapshot("c", states={EVERY: {"rules": [READ._asdict()]}}))
+    transition = requested_transition(plan, [READ], AuthorizerSettings(allow_without_acl=is_open))
+    assert [entry.message for entry in left_open(transition)] == [
+        f"User:a keeps access to topic shop.orders without an ACL, {condition} allow.everyone.if.no.acl.found=true"
+        for condition in conditions
+    ]
 
 
 def test_a_listing_names_the_options_that_show_further_acls():
