@@ -194,6 +194,8 @@ class Plugin(NamedTuple):
     resources: tuple[ResourceKind, ...] = ()
     state_sections: tuple[StateSection, ...] = ()
     topics: tuple[StateTopic, ...] = ()
+    group_prefix: str = ""
+    """The constant with which the names of the service's groups begin. Such a group never counts as idle."""
     query_fields: tuple[QueryField, ...] = ()
     check: ServiceCheck | None = None
     consequences: Mapping[str, str] = MappingProxyType({})

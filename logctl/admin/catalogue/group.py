@@ -132,7 +132,7 @@ def list_(
     """List groups of every type, with their states.
 
     --idle reads __consumer_offsets. A group that cannot be checked is named as an error, with exit code 4. The groups
-    of SQL queries and mirrors never count as idle. `logctl group delete` has the same option.
+    of SQL queries and mirrors are left out, with a warning. `logctl group delete` has the same option.
     Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
     """
     from logctl.admin.groups.groups import list_groups
@@ -147,7 +147,10 @@ def list_(
         return LISTED.view([listed(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
     from logctl.admin.groups.idle_groups import idle_groups
 
-    quiet, unknown = idle_groups(session, found.groups, idle_s)
+    search = idle_groups(session, found.groups, idle_s)
+    for sentence in search.omissions:
+        session.cluster.warn_operator(sentence)
+    quiet, unknown, _ = search
     view = LISTED.view([listed(group) for group in quiet], {**found.failures, **unknown}, cluster_id=found.cluster_id)
     return view._replace(empty=f"no group is known to have been idle for {duration_text(idle_s * 1000)}")
 

@@ -78,11 +78,13 @@ class DeleteChosen(NamedTuple):
             raise failure
         groups = {group.name: group for group in listing.groups}
         names = tuple(groups) if self.chosen.every else self.chosen.find(session, if_exists=self.if_exists)
-        idle, unknown = idle_groups(session, [groups[name] for name in names if name in groups], idle_s)
+        search = idle_groups(session, [groups[name] for name in names if name in groups], idle_s)
+        idle, unknown, of_services = search
         if unknown and not idle:
             raise next(iter(unknown.values()))
         selected = (*(group.name for group in idle), *(name for name in names if name not in groups))
         warnings = [f"groups that could not be checked are not deleted: {listed(unknown)}"] if unknown else []
-        if active := [name for name in self.chosen.names if name not in selected and name not in unknown]:
+        warnings += search.omissions
+        if active := [name for name in self.chosen.names if name not in (*selected, *unknown, *of_services)]:
             warnings.append(f"groups that are not idle are not deleted: {listed(active)}")
         return DeleteGroups(selected, self.if_exists, tuple(groups), skip_live=True, warnings=tuple(warnings))

@@ -7,34 +7,39 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import group_activity
+from logctl.admin.plugins import hooks
+from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import IDLE_STATES
 from logctl.client.admin.groups import GroupOverview
 from logctl.client.deadline import Deadline, now_ms
 from logctl.common.errors import LogctlError, OperationFailed
 
 _READ_HINT: Final = "this needs the right to read that topic, which hosted clusters may hide"
-_SERVICE_GROUPS: Final = ("logctl-sql-", "logctl-mirror.")
-"""A paused or quiet service still needs the offsets of its groups."""
 
 
 class IdleGroups(NamedTuple):
     groups: list[GroupOverview]
     unknown: dict[str, LogctlError]
+    of_services: list[str]
+
+    @property
+    def omissions(self) -> list[str]:
+        """Return a sentence that names the groups of services, if any were left out."""
+        reason = "groups of services are left out, because a paused service still needs its offsets"
+        return [f"{reason}: {listed(self.of_services, 10)}"] if self.of_services else []
 
 
 def idle_groups(session: Session, groups: Sequence[GroupOverview], idle_s: float) -> IdleGroups:
     """Return the groups without a member or a commit in the last `idle_s`, and an error for each group of which that is
     unknown. The search has a timeout of its own."""
-    empty = {
-        group.name: group
-        for group in groups
-        if group.state.lower() in (*IDLE_STATES, "") and not group.name.startswith(_SERVICE_GROUPS)
-    }
+    prefixes = tuple(hooks(lambda plugin: plugin.group_prefix))
+    memberless = [group for group in groups if group.state.lower() in (*IDLE_STATES, "")]
+    empty = {group.name: group for group in memberless if not group.name.startswith(prefixes)}
     deadline = Deadline(session.timeout_s, whole=session.deadline)
     activity = group_activity(session.cluster, empty, deadline, max(0, now_ms() - round(idle_s * 1000)))
     session.deadline.extend(deadline.elapsed_s)
     active = activity.changed.union(name for name, _ in activity.commits_ms)
-    result = IdleGroups([], {})
+    result = IdleGroups([], {}, [group.name for group in memberless if group.name not in empty])
     for name in (name for name in empty if name not in active):
         doubt = f"it is unknown whether group {name} is idle"
         if not empty[name].state:

@@ -70,6 +70,7 @@ PLUGIN = Plugin(
     ),
     consequences={"log": ".mirror.admin.trimmed_copies:of_trimmed_copies"},
     filter_backlogs=".mirror.admin.health:without_mirrored_groups",
+    group_prefix=".mirror.model.names:GROUP_PREFIX",
     topics=(
         StateTopic(
             role="mirror",

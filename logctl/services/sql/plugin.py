@@ -65,6 +65,7 @@ PLUGIN = Plugin(
         cause_kinds=("query-stopped",),
     ),
     amend_group_cause=".sql.admin.health:amend_group_cause",
+    group_prefix=".sql.model.status:GROUP_PREFIX",
     topics=(
         StateTopic(
             role="sql definitions",

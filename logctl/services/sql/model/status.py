@@ -19,7 +19,7 @@ BROKER_TIME: Final = {"message.timestamp.type": "LogAppendTime"}
 """The setting of the service's own topics: they take records whatever the writer's clock says."""
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
-_GROUP_PREFIX: Final = "logctl-sql-"
+GROUP_PREFIX: Final = "logctl-sql-"
 _VERSION: Final = 1
 
 QueryState = Literal["starting", "rebuilding", "running", "waiting", "paused", "failed", "stopped"]
@@ -29,12 +29,12 @@ query cannot go on until an operator acts. `stopped`: the instance has left the 
 
 def query_group(query_id: str) -> str:
     """The group that has the query's offsets. The transactional id is the same text."""
-    return _GROUP_PREFIX + query_id
+    return GROUP_PREFIX + query_id
 
 
 def query_of_group(group: str) -> str | None:
     """The id of the query that would have this group."""
-    query_id = group.removeprefix(_GROUP_PREFIX)
+    query_id = group.removeprefix(GROUP_PREFIX)
     return query_id if query_id.startswith(("CSAS_", "CTAS_", "INSERTQUERY_")) and query_id != group else None
 
 
