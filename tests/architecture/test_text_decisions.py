@@ -49,7 +49,7 @@ STORED_TEXT = {
 """The functions that read a log or a served format, which has only the sentence."""
 REPETITIONS = {
     "admin/changes/executor.py:_with_name": "the resource, and Kafka's name of the error",
-    "admin/changes/preview.py:_step_lines": "the resource",
+    "admin/changes/preview.py:_is_named": "the resource",
     "admin/playbooks/planning.py:consequences": "a warning of the plan",
     "admin/playbooks/remote_access.py:_answers": "the host",
     "services/registry/admin/listing.py:": "the field",

@@ -33,7 +33,8 @@ class Consequence(NamedTuple):
     'orders', 'records': 40}.
 
     `message` says the same in one sentence, `advice` how to avoid the consequence. Consequences with a `label`, such as
-    'Loses access', are shown as aligned rows.
+    'Loses access', are shown as aligned rows. `replaces`: the warnings of the plan that say the same without figures;
+    text leaves them out, and JSON keeps them.
     """
 
     kind: str
@@ -42,6 +43,7 @@ class Consequence(NamedTuple):
     fields: Mapping[str, Any] = MappingProxyType({})
     advice: str = ""
     label: str = ""
+    replaces: tuple[str, ...] = ()
 
     @property
     def sentence(self) -> str:

@@ -8,11 +8,13 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import Enum, auto
+from functools import partial
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.brief_warnings import merged_by_partition, unstated_warnings
 from logctl.admin.changes.consequence import Consequence, Severity
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.preview_tables import PreviewTable, step_tables, tables_of
+from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
@@ -24,10 +26,13 @@ from logctl.admin.wording import counted, listed
 
 _SHOWN: Final = 20
 _ROWS_SHOWN: Final = 11
-"""With the title, the consequences and the question, a table of this length fits a terminal of 24 lines."""
+_ROWS_SHOWN_MIN: Final = 3
+_SCREEN_LINES: Final = 22
+"""A terminal of 24 lines, without the question and the empty line above the question."""
 _ALTERED_SHOWN: Final = 5
 _TITLE_CELLS: Final = 100
 _TABLED_NOUNS: Final = {"config.change": "settings", "group.set_offsets": "offsets"}
+_IN_GROUP_TABLE: Final = ("offsets-lost", "more-groups-changed")
 INDENT: Final = "  "
 SHELL_HINT: Final = "-v shows all"
 
@@ -59,7 +64,8 @@ class PreviewLine(NamedTuple):
 
 class Preview(NamedTuple):
     """The blocks of a preview, in their order. `verdict`: the risk and whether the plan can be undone; empty without
-    steps. Each table comes with the lines below it."""
+    steps. Each table comes with the lines below it. `cut_table`: returns the only table with so many rows, if that
+    table may be cut to fit the screen."""
 
     title: str
     verdict: str
@@ -67,10 +73,19 @@ class Preview(NamedTuple):
     steps: list[PreviewLine]
     tables: list[tuple[PreviewTable, list[PreviewLine]]]
     differences: list[PreviewLine]
+    cut_table: Callable[[int], tuple[PreviewTable, list[PreviewLine]]] | None = None
 
     def text(self, draw: DrawTable, width: int | None = None) -> str:
         """Return the blocks with empty lines between them. `draw` formats a table as the front end does. `width`: of
         the terminal; without one no line is wrapped."""
+        text = self._joined(draw, width)
+        excess = text.count("\n") - _SCREEN_LINES
+        if self.cut_table and 0 < excess <= (rows := len(self.tables[0][0].rows)):
+            table = self.cut_table(max(_ROWS_SHOWN_MIN, rows - excess - 1))  # one line counts the hidden rows
+            return self._replace(tables=[table])._joined(draw, width)
+        return text
+
+    def _joined(self, draw: DrawTable, width: int | None) -> str:
         blocks = [
             self._heading(width) if self.verdict else "",
             lines_text(self.consequences, width, INDENT if self.verdict else ""),
@@ -107,6 +122,13 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
     more = None if verbose else hint
     changes = [change for change in plan.changes if _has_visible_states(change)]
     tables = [*tables_of(changes), *step_tables(plan)]
+    verdict = verdict_of(plan) if plan.steps else ""
+    if not verbose and len(plan.steps) > 1 and all(step.action == "group.delete" for step in plan.steps):
+        tables.append(deleted_groups(plan))
+        plan = plan._replace(
+            steps=(plan.steps[0]._replace(sentence=f"delete {len(plan.steps)} groups"),),
+            consequences=tuple(entry for entry in plan.consequences or () if entry.kind not in _IN_GROUP_TABLE),
+        )
     tabled = {change.resource for table in tables for change in table.covers}
     notes = [*map(PreviewLine, note_sentences(plan))]
     unlisted = {change.resource: change for change in changes if not verbose and change.resource not in tabled}
@@ -117,11 +139,12 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
     ]
     return Preview(
         plan.title,
-        verdict_of(plan) if plan.steps else "",
+        verdict,
         consequence_lines(plan.consequences or (), plan.warnings, more),
         steps,
         [_shown_table(table, more) for table in tables],
         _difference_lines(changes) if verbose else [],
+        partial(_shown_table, tables[0], more) if len(tables) == 1 and not tables[0].keeps_rows else None,
     )
 
 
@@ -151,8 +174,8 @@ def consequence_lines(
     """Return the warnings, then the labelled rows, then the other notes; each sentence once. `more`: the hint below a
     list that was cut; None cuts nothing."""
     entries = {(entry.label, entry.message): entry for entry in consequences}
-    sentences = {message for _, message in entries}
-    others = [Consequence("", Severity.WARNING, text) for text in dict.fromkeys(warnings) if text not in sentences]
+    unstated = unstated_warnings(warnings, entries.values())
+    others = [Consequence("", Severity.WARNING, text) for text in (merged_by_partition(unstated) if more else unstated)]
     groups: dict[tuple[int, str], list[Consequence]] = {}
     for entry in (*entries.values(), *others):
         rank = 1 if entry.label else 0 if entry.severity is Severity.WARNING else 2
@@ -175,11 +198,10 @@ def consequence_lines(
 def warning_sentences(plan: Plan) -> list[str]:
     """Return the warnings of a plan that is carried out without a preview, each with its advice."""
     entries = [entry for entry in plan.consequences or () if entry.severity is Severity.WARNING]
-    messages = {entry.message for entry in entries}
     sentences = list(dict.fromkeys(entry.sentence for entry in entries))
     if len(sentences) > _SHOWN + 1:
         sentences[_SHOWN:] = [f"and {len(sentences) - _SHOWN:,} more warnings; {SHELL_HINT}"]
-    return [*sentences, *(text for text in dict.fromkeys(plan.warnings) if text not in messages)]
+    return [*sentences, *merged_by_partition(unstated_warnings(plan.warnings, entries))]
 
 
 def service_lines(plan: Plan) -> list[str]:
@@ -226,9 +248,11 @@ def _rest(count: int, noun: str, more: str | None, lead: str = "") -> list[Previ
     return [PreviewLine(f"and {counted(count, f'more {noun}')}; {more}", LineRole.ASIDE, lead)] if count else []
 
 
-def _shown_table(table: PreviewTable, more: str | None) -> tuple[PreviewTable, list[PreviewLine]]:
-    rows = table.rows if more is None or len(table.rows) <= _ROWS_SHOWN + 1 else table.rows[:_ROWS_SHOWN]
-    legend = [PreviewLine(table.legend, LineRole.ASIDE)] if table.legend else []
+def _shown_table(
+    table: PreviewTable, more: str | None, shown: int = _ROWS_SHOWN
+) -> tuple[PreviewTable, list[PreviewLine]]:
+    rows = table.rows if more is None or len(table.rows) <= shown + 1 else table.rows[:shown]
+    legend = [PreviewLine(text, LineRole.ASIDE) for text in (*table.notes, table.legend) if text]
     return table._replace(rows=rows), [*_rest(len(table.rows) - len(rows), "row", more), *legend]
 
 
@@ -264,12 +288,17 @@ def _step_lines(
     for step in steps:
         resources = step.about or (tuple(unlisted) if len(plan.steps) == 1 else ())
         changes = [unlisted.pop(resource) for resource in resources if resource in unlisted]
-        unnamed = [change for change in changes if len(changes) > 1 and change.resource.name not in step.sentence]
+        unnamed = [change for change in changes if len(changes) > 1 and not _is_named(change.resource, step)]
         line = _step_line(step, is_marked=len(plan.steps) > 1)
         lines += [] if shows_title and len(plan.steps) == 1 and line.text == plan.title else [line]
         shown = _SHOWN if any(None in (change.before, change.after) for change in unnamed) else _ALTERED_SHOWN
         lines += [*_cut([_resource_line(change) for change in unnamed], "change", more, shown), *_texts(step)]
     return [*lines, *_rest(len(plan.steps) - len(steps), "step", more)]
+
+
+def _is_named(resource: Resource, step: Step) -> bool:
+    """Return whether the step's sentence names the resource. A trim lists its partitions by their numbers."""
+    return resource.kind == "log" or resource.name in step.sentence
 
 
 def _step_line(step: Step, *, is_marked: bool) -> PreviewLine:

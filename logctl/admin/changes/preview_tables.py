@@ -12,17 +12,22 @@ from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.plugins import load
+from logctl.admin.wording import listed
 
 
 class PreviewTable(NamedTuple):
     """One table of a preview. `covers`: the changes that the rows show. `legend`: the meaning of the symbols in the
-    cells. `for_width`: returns the same rows laid out for so many cells, if the table has a layout of its own."""
+    cells. `for_width`: returns the same rows laid out for so many cells, if the table has a layout of its own.
+    `keeps_rows`: no summary stands for the rows, so they are not cut to fit the screen.
+    `notes`: lines below the rows."""
 
     columns: Sequence[Column]
     rows: Sequence[Mapping[str, Any]]
     covers: Sequence[Change]
     legend: str = ""
     for_width: Callable[[int], PreviewTable] | None = None
+    keeps_rows: bool = False
+    notes: tuple[str, ...] = ()
 
 
 def tables_of(changes: Iterable[Change]) -> list[PreviewTable]:
@@ -38,6 +43,23 @@ def step_tables(plan: Plan) -> list[PreviewTable]:
     """Return the tables that the kinds of the plan's steps make of the whole plan."""
     kinds = dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)
     return [load(name)(plan) for kind in kinds if (name := resource_kind(kind).preview_table)]
+
+
+def deleted_groups(plan: Plan) -> PreviewTable:
+    """Return a row for each group of a plan that only deletes groups, with the position that the group loses."""
+    lost = {entry.fields["group"]: entry.fields for entry in plan.consequences or () if entry.kind == "offsets-lost"}
+    rows = []
+    for resource, before, _ in plan.changes:
+        state, fields = before or {}, lost.get(resource.name)
+        topics = sorted({place.rpartition("-")[0] for place in state.get("offsets", ())})
+        counts = {name: f"{fields[name]:,}" if fields else None for name in ("unread", "read")}
+        rows.append({"group": resource.name, "type": state.get("type"), "topics": listed(topics, 2) or None, **counts})
+    notes = (
+        "a consumer that returns skips the UNREAD records if its offset reset is latest,",
+        "or gets the READ records again if its offset reset is earliest",
+    )
+    columns = _columns(("group", "type", "topics", "unread", "read"), ("unread", "read"))
+    return PreviewTable(columns, rows, plan.changes, notes=notes if lost else ())
 
 
 def _columns(titles: Iterable[str], numbers: Sequence[str] = ()) -> list[Column]:
@@ -79,7 +101,7 @@ def _settings(changes: Sequence[Change]) -> PreviewTable:
     titles = ["resource", "setting"] if len(covered) > 1 else ["setting"]
     if any(row["current"] for row in rows):
         titles.append("current")
-    return PreviewTable(_columns([*titles, "new"]), rows, covered)
+    return PreviewTable(_columns([*titles, "new"]), rows, covered, keeps_rows=True)
 
 
 def _readable_pair(setting: str, old: str | None, new: str | None, unset: str) -> tuple[str | None, str | None]:

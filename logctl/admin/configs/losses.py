@@ -7,7 +7,7 @@ default can delete as much as one that is set.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of
@@ -116,18 +116,12 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
     """A sentence for each way in which records go for good."""
     if before is None or after is None:
         return []
-    prefix = _PREFIXES[entity.kind]
     found = []
     if after.deletes:
         lowered = [name for name in _LIMITS if after.limits[name] < before.limits[name]]
-        found = [
-            f"a lower {prefix}{name} permanently deletes records of {entity} beyond the new limit" for name in lowered
-        ]
+        found = [_lower_limit_warning(entity, name) for name in lowered]
         if not found and "delete" not in before.policy:
-            found = [
-                f"adding delete to {prefix}{_POLICY} permanently removes records of {entity} "
-                "beyond the retention limits"
-            ]
+            found = [_delete_policy_warning(entity)]
     if "compact" in after.policy - before.policy:
         found.append(
             f"compaction keeps only the latest record of each key of {entity}, and permanently deletes the rest, "
@@ -138,6 +132,21 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
             f"switching {TOPIC_SWITCH} off permanently deletes the records of {entity} that are only in remote storage"
         )
     return found
+
+
+def retention_warnings(topic: str, limits: Iterable[str]) -> tuple[str, ...]:
+    """Return the sentences of `losses` that an estimate of what these limits delete makes redundant."""
+    entity = Entity("topic", topic)
+    return (*(_lower_limit_warning(entity, name) for name in limits), _delete_policy_warning(entity))
+
+
+def _lower_limit_warning(entity: Entity, name: str) -> str:
+    return f"a lower {_PREFIXES[entity.kind]}{name} permanently deletes records of {entity} beyond the new limit"
+
+
+def _delete_policy_warning(entity: Entity) -> str:
+    setting = _PREFIXES[entity.kind] + _POLICY
+    return f"adding delete to {setting} permanently removes records of {entity} beyond the retention limits"
 
 
 def short_retention_warnings(topic: str, configs: Mapping[str, str]) -> list[str]:

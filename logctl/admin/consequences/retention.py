@@ -20,6 +20,7 @@ from logctl.admin.configs.losses import (
     deleted_bytes,
     future_loss_text,
     inherited,
+    retention_warnings,
 )
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
@@ -247,7 +248,8 @@ def deletion_by_limits(
         fields["after_writes_bytes"] = awaiting_bytes
         message += f": {size_text(lost_bytes - awaiting_bytes)} now, and {_awaiting_text(awaiting_bytes)}"
     message += f"; {unread.text}{later}"
-    return Consequence("records-deleted", Severity.WARNING, message, fields | {"unread": unread.by_group})
+    fields["unread"] = unread.by_group
+    return Consequence("records-deleted", Severity.WARNING, message, fields, replaces=retention_warnings(topic, limits))
 
 
 def _deletion_by_time(session: Session, topic: str, retention_ms: int, positions: GroupPositions) -> Consequence:
@@ -265,7 +267,10 @@ def _deletion_by_time(session: Session, topic: str, retention_ms: int, positions
     effect += _later_text({"retention.ms": retention_ms})
     message = f"the size of topic {topic} cannot be read; the new retention deletes {effect}"
     fields = {"topic": topic, "records": records, "size_bytes": None, "unread": unread.by_group}
-    return Consequence("records-deleted", Severity.WARNING if records else Severity.NOTE, message, fields)
+    if not records:
+        return Consequence("records-deleted", Severity.NOTE, message, fields)
+    replaced = retention_warnings(topic, ["retention.ms"])
+    return Consequence("records-deleted", Severity.WARNING, message, fields, replaces=replaced)
 
 
 def _later_text(limits: Mapping[str, int]) -> str:

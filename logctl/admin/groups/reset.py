@@ -17,7 +17,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
@@ -42,8 +42,6 @@ from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import OperationFailed, UsageError
-
-_CLAMPS_NAMED: Final = 3
 
 
 class ResetTo(Enum):
@@ -149,17 +147,13 @@ class ResetGroups(NamedTuple):
         current = positions(state)
         offsets: dict[TopicPartition, int] = {}
         doubts: list[str] = []
-        clamped: list[str] = []
         for at in self._places(name, state, current):
             if at not in self.held:
                 doubts.append(
                     f"partition {place_text(at)} no longer exists: the committed offset of group {name} is not changed"
                 )
                 continue
-            offsets[at] = self._within(at, self._asked(name, at, current), clamped)
-        if len(clamped) > _CLAMPS_NAMED:
-            clamped = [f"{clamped[0]}; {len(clamped) - 1:,} more partitions are also reset to their nearest offset"]
-        doubts += clamped
+            offsets[at] = self._within(at, self._asked(name, at, current), doubts)
         if self.target.to is ResetTo.TIME and self.target.value > now_ms() + CLOCK_SKEW_MS:
             doubts.append(f"the time is in the future, so group {name} skips the records that it has not read yet")
         if pending := [place_text(at) for at in offsets if (name, at) in self.pending]:

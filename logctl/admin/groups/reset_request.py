@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
+from logctl.admin.changes.brief_warnings import merged_by_partition
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.chosen import ChosenGroups
@@ -130,6 +131,6 @@ def positions_text(reset: ResetGroups, session: Session) -> str:
     wanted = {}
     for name in reset.names:
         wanted[name], doubts = reset.wanted(name, state_of_group(snapshot, name))
-        for doubt in doubts:
+        for doubt in merged_by_partition(doubts):
             session.front_end.warn(doubt)
     return write_positions(wanted)

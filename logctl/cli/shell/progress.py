@@ -85,7 +85,7 @@ class Account:
                 self._pulse.print_line(line)
         elif isinstance(event, StepStarted):
             self._step, self._sentence = f"step {event.number} of {event.total}", event.step.sentence
-            self._pulse.doing = f"{self._step}: {self._sentence}"
+            self._pulse.doing, self._pulse.detail = f"{self._step}: {self._sentence}", self._sentence
         elif isinstance(event, GateClosed):
             self._pulse.print_line(f"waiting to {event.step.sentence}: {'; '.join(event.sentences)}")
         elif isinstance(event, Progressed):
@@ -203,10 +203,11 @@ def _list(what: str, resources: list[Resource]) -> None:
 
 class Pulse:
     """Reports the progress once a second, also during a long step: on one line that is overwritten, or from time to
-    time where that is not possible. Nothing is printed during the first second."""
+    time where that is not possible. Nothing is printed during the first second. `detail`: the end of `doing` that
+    permanent lines have only once."""
 
     def __init__(self) -> None:
-        self.doing = ""
+        self.doing = self.detail = self._printed_detail = ""
         self._progress = Progress()
         self._lines = not sys.stderr.isatty()
         self._lock = threading.Lock()
@@ -240,13 +241,18 @@ class Pulse:
             self._progress.clear()
             output.write(f"{neutral_text(text)}\n")
 
+    def next_line(self) -> str:
+        """Return the text of the next permanent line of progress."""
+        is_repeated, self._printed_detail = self.detail == self._printed_detail, self.detail
+        return self.doing.removesuffix(self.detail).rstrip(":; ") if is_repeated else self.doing
+
     def _beat(self) -> None:
         count = 0
         while not self._over.wait(_EVERY_S):
             count += 1
             with self._lock:
-                sentence = neutral(f"{self.doing} ({self._progress.elapsed_s:.0f} s)")
+                elapsed = f" ({self._progress.elapsed_s:.0f} s)"
                 if not self._lines:
-                    self._progress.show_line(sentence)
+                    self._progress.show_line(neutral(self.doing) + elapsed)
                 elif self.doing and count % _LINES_EVERY == 0:
-                    output.note(sentence)
+                    output.note(neutral(self.next_line()) + elapsed)

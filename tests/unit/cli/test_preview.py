@@ -8,6 +8,7 @@ from logctl.admin.changes.consequence import note, warning
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.preview import history_text, preview, verdict_of, warning_sentences
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.configs.losses import retention_warnings
 from logctl.cli.shell.output import as_table
 
 BILLING, SHIPPING = Resource("group", "billing"), Resource("group", "shipping\x1b[2J")
@@ -117,3 +118,36 @@ def test_settings_have_units_and_the_raw_difference_needs_verbose() -> None:
 def test_a_step_with_the_words_of_the_title_is_left_out_only_below_it(shows_title: bool, sentences: list[str]) -> None:
     plan = Plan("delete orders", steps=(step("delete orders"),))
     assert [line.text for line in preview(plan, shows_title=shows_title).steps] == sentences
+
+
+@pytest.mark.parametrize("partitions", [12, 30])
+def test_a_table_is_cut_so_that_the_preview_and_the_question_fit_24_lines(partitions: int) -> None:
+    changes = (moved(BILLING, None, {f"orders-{number}": 1 for number in range(partitions)}),)
+    plan = Plan("move", changes, (step(),), warnings=tuple(f"{number} {'word ' * 20}" for number in range(4)))
+    text = plan_text(plan, 80)
+    assert len(text.splitlines()) in (21, 22)
+    assert f"and {partitions - text.count('billing')} more rows" in text
+    assert "more rows" not in plan_text(plan, 80, verbose=True)
+
+
+def test_each_deleted_group_is_named_once() -> None:
+    names = [f"old{number}" for number in range(5)]
+    plan = Plan(
+        "delete 5 groups",
+        tuple(Change(Resource("group", name), {"type": "classic", "offsets": {"a-b-0": 4}}, None) for name in names),
+        tuple(Step("group.delete", f"delete {name}", {"group": name}, Risk.DESTRUCTIVE) for name in names),
+        consequences=tuple(note("offsets-lost", name, group=name, unread=1200, read=4) for name in names),
+    )
+    rows = [line.split() for line in plan_text(plan, 80).splitlines() if "old" in line]
+    assert rows == [[name, "classic", "a-b", "1,200", "4"] for name in names]
+
+
+def test_text_merges_repeated_warnings_and_json_keeps_them() -> None:
+    general = retention_warnings("a", ["retention.ms"])
+    warnings = (*general, *(f"partition a:{n} ends at {n * 7}" for n in range(3)), "broker 1 stops", "broker 2 stops")
+    estimate = warning("records-deleted", "a loses 5 records")._replace(replaces=general)
+    plan = Plan("do it", steps=(step(),), warnings=warnings, consequences=(estimate,))
+    brief = [estimate.message, "partition a:0 ends at 0; likewise for a:1, a:2", *warnings[-2:]]
+    assert warning_sentences(plan) == [line.text for line in preview(plan).consequences] == brief
+    assert "partition a:2 ends at 14" in plan_text(plan, verbose=True)
+    assert plan.document_warnings() == list(warnings)

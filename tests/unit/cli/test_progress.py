@@ -111,3 +111,10 @@ def test_csv_has_a_row_for_each_change(session: Session, capsys: pytest.CaptureF
 def test_names_are_printed_in_that_format(session: Session, capsys: pytest.CaptureFixture[str]) -> None:
     assert carry_out(ChangeRun(session, fake_resources.painting("a", "b")), ChangeFlags(form=Format.NAME)) == 0
     assert capsys.readouterr().out == "a\nb\n"
+
+
+def test_lines_of_progress_describe_each_step_once() -> None:
+    pulse = account.Pulse()
+    for sentence in ("paint a", "paint b"):
+        pulse.doing, pulse.detail = f"1 of 3 done; {sentence}", sentence
+        assert [pulse.next_line(), pulse.next_line()] == [f"1 of 3 done; {sentence}", "1 of 3 done"]

@@ -255,3 +255,12 @@ def test_rows_without_an_offset_and_groups_without_a_row_are_named(tmp_path) -> 
     file.write_text("group,topic,partition,committed,lag\ng,t,0,5,1\ng,t,1,,\nh,,,,\nother,t,0,,\n")
     assert read_offsets_file(str(file), ("g", "h"), warnings.append) == {"g": {("t", 0): 5}}
     assert [text.rpartition(": ")[2] for text in warnings] == ["t:1 of group g", "h"]
+
+
+def test_json_has_a_warning_for_each_partition_whose_range_lacks_the_offset() -> None:
+    held = {("t", number): HELD["t", 0] for number in range(5)}
+    plan = ResetGroups(("g",), ResetTarget(ResetTo.OFFSET, 300), tuple(held), held).plan(seen(g=group(t_0=20)))
+    assert plan.document_warnings() == [
+        f"partition t:{number} ends at offset 100: resetting the group to 100, not the requested 300"
+        for number in range(5)
+    ]
