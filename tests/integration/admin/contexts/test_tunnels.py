@@ -209,5 +209,6 @@ def test_the_doctor_names_the_rights_that_a_user_lacks(site, monkeypatch):
         "no: this user lacks alter-configs on the cluster",
         "no: this user lacks alter on the cluster",
         "partly: this user lacks alter on all but 1 topic",
-        "partly: this user lacks describe on all but 1 topic",
+        "partly: this user sees no group, but may have rights on a name or prefix that is not in use; "
+        "this user lacks describe on all but 1 topic",
     ]
