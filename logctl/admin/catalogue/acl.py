@@ -95,6 +95,7 @@ def explain_(session: Session, **wanted: Any) -> View:
     from logctl.admin.access.acls import list_rules
     from logctl.admin.access.unmatchable import principal_warnings
     from logctl.client.admin.acls import needs_parsing, range_support
+    from logctl.client.description import Trait, description_of
 
     resources = resources_of(**{name: wanted[name] for name in _RESOURCES})
     cases = cases_of(wanted["principal"], wanted["host"], operations_of(wanted["operation"]), resources)
@@ -105,7 +106,10 @@ def explain_(session: Session, **wanted: Any) -> View:
     settings = read_settings(session.cluster, session.deadline)
     if any(needs_parsing(rule.host) for rule in rules):
         settings = settings._replace(parses_hosts=range_support(session.cluster, session.deadline).matched)
-    items = [explained_item(with_doubt(explain(rules, case, settings), settings.doubt)) for case in cases]
+    answers = [with_doubt(explain(rules, case, settings), settings.doubt) for case in cases]
+    if description_of(session.cluster, session.deadline).fact(Trait.ACLS).obstacle:
+        answers = [answer._replace(changes=()) for answer in answers]
+    items = [explained_item(answer) for answer in answers]
     return EXPLAINED.view(items, cluster_id=session.cluster.cluster_id)
 
 

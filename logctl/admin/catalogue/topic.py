@@ -40,7 +40,7 @@ from logctl.admin.topics.listing import (
 )
 from logctl.admin.topics.usage_listing import USAGE_COLUMNS, TopicUsage
 from logctl.common.durations import parse_duration_s
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -186,6 +186,10 @@ def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float 
     return view._replace(
         items=[item for item in items if item["name"] in idle],
         extra={**view.extra, "unchecked": unchecked},
+        reported_errors={
+            topic: OperationFailed(f"it is unknown whether topic {topic} is idle: {doubt}")
+            for topic, doubt in unchecked.items()
+        },
         empty=f"no topic is known to have been idle for {duration_text(idle_s * 1000)}",
     )
 

@@ -15,6 +15,7 @@ from logctl.admin.causes.mutes import with_mutes
 from logctl.admin.causes.producer_quota import quota_causes, without_quota_removal
 from logctl.admin.causes.services import service_causes
 from logctl.admin.causes.transactions import transaction_causes
+from logctl.admin.nodes.refused_advice import names_refused, usable_hint
 
 
 def causes_of(evidence: Evidence) -> list[Cause]:
@@ -41,6 +42,10 @@ def causes_of(evidence: Evidence) -> list[Cause]:
     ]
     if any(cause["kind"] == "disk-filling" for cause in causes):
         causes = without_quota_removal(causes)
+    if refused := evidence.view.refused_commands:
+        for cause in causes:
+            cause["hint"] = usable_hint(cause["hint"], refused)
+            cause["remedies"] = [fix for fix in cause["remedies"] if not names_refused(fix["command"], refused)]
     return sorted(with_mutes(causes, evidence.mutes), key=lambda cause: _rank(evidence, cause))
 
 

@@ -26,6 +26,7 @@ from logctl.admin.nodes.findings import (
     not_made,
 )
 from logctl.admin.nodes.health import ClusterView, look
+from logctl.admin.nodes.refused_advice import usable_hint
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, NeedsKRaft
 from logctl.common.errors import UsageError
@@ -105,7 +106,11 @@ def judge(
     limits: HealthThresholds = HealthThresholds(),  # noqa: B008 - immutable
 ) -> list[HealthFinding]:
     """The findings of the checks named in a view, the worst first. Pure."""
-    findings = [finding._replace(check=name) for name in known(names) for finding in _made(CHECKS[name], view, limits)]
+    findings = [
+        finding._replace(check=name, hint=usable_hint(finding.hint, view.refused_commands))
+        for name in known(names)
+        for finding in _made(CHECKS[name], view, limits)
+    ]
     order = list(FindingSeverity)
     return sorted(findings, key=lambda finding: order.index(finding.severity))
 

@@ -46,6 +46,7 @@ from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_th
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.parts_ahead import PartReader, PartsAhead
+from logctl.admin.nodes.refused_advice import refused_commands
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
@@ -128,6 +129,7 @@ class ClusterView(NamedTuple):
     """Measured by `HealthMonitor`, which compares views."""
     rushed: frozenset[str] = frozenset()
     """The unseen parts whose time limit was too short to show that a node does not answer."""
+    refused_commands: tuple[str, ...] = ()
 
 
 _EXPIRING_DAYS: Final = 30
@@ -215,6 +217,7 @@ def look(
     metadata = cluster.refresh(deadline, None if "topics" in wanted else ())
     topics, _ = topics_of(cluster, metadata)
     view = ClusterView(metadata.cluster_id, metadata.controller_id, metadata.brokers, topics, taken_s=clock())
+    view = view._replace(refused_commands=refused_commands(cluster, deadline))
     unseen: dict[str, LogctlError] = {}
     reuse = reuse or Reuse()
     of_brokers = deadline.at_most(deadline.left_s * _BROKERS_SHARE) if "quorum" in wanted else deadline

@@ -111,6 +111,7 @@ def test_a_topic_is_idle_only_if_its_writes_and_readers_show_that(logctl, bootst
     assert [topic["name"] for topic in document["topics"]] == [f"{name}-old"]
     unchecked = ["blank", "connect-status", "emptied", "future", "overdue", "seconds"]
     assert sorted(document["unchecked"]) == [f"{name}-{kind}" for kind in unchecked]
+    assert (document["complete"], len(document["errors"])) == (False, len(unchecked))
 
 
 def test_an_old_commit_at_the_end_proves_that_a_topic_is_idle(logctl, topic):
