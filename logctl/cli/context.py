@@ -356,6 +356,7 @@ def try_command(
 
     found = _name_or_current(name or chosen_target().context, load())
     with connected(ClusterTarget(context=found), timeout) as session:
+        session.cluster.checks_mappings = False  # each wrong mapping is listed below
         item = _tested(session)
         if session.expected_cluster_id not in (None, item["cluster_id"]):
             raise OperationFailed(

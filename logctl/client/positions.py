@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.read_errors import STORAGE_FAULTS, may_pass, read_refusal
+from logctl.client.read_requests import entries_request
 from logctl.client.routing import Cluster, leaderless
 from logctl.common.durations import CLOCK_SKEW_MS, parse_duration_s, span_ms
 from logctl.common.errors import UsageError
@@ -207,20 +208,6 @@ def offsets_request(
         entry = ListOffsetsPartition(partition_index=number, timestamp=timestamps[partition])
         topics.setdefault(topic, []).append(entry)
     return entries_request(topics, committed, deadline.left_ms)
-
-
-def entries_request(
-    topics: Mapping[str, list[ListOffsetsPartition]], committed: bool, timeout_ms: int
-) -> ListOffsetsRequest:
-    """The ListOffsets request with these ListOffsetsPartition entries, which topics may share."""
-    from logctl.wire.messages.list_offsets import ListOffsetsRequest, ListOffsetsTopic
-
-    return ListOffsetsRequest(
-        replica_id=-1,
-        isolation_level=int(committed),
-        topics=[ListOffsetsTopic(name=name, partitions=entries) for name, entries in topics.items()],
-        timeout_ms=timeout_ms,
-    )
 
 
 def _take(response: ListOffsetsResponse, found: dict[TopicPartition, int], trouble: dict[TopicPartition, int]) -> None:

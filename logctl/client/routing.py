@@ -14,6 +14,8 @@ controller answers in time, the caller gets the error that the outcome is unknow
 
 `Cluster` also keeps the leader of each partition. `leaders` refreshes that; `by_leader` groups partitions so that each
 leader is asked once.
+
+With mapped addresses, `refresh` checks once that each address leads to its broker (broker_identity.py).
 """
 
 from __future__ import annotations
@@ -199,6 +201,9 @@ class Cluster:
         self.last_topics: dict[str, Any] = {}
         """The topics that were last made of metadata, by name; their unchanged parts are used again."""
         self.reading: Reading | None = None
+        self.checks_mappings = True
+        self._identified: dict[ClusterBroker, bool] = {}
+        """The brokers whose identity was tested; False if the broker did not answer."""
         self._entrance: Address | None = None
         self._whole: tuple[MetadataResponse, Metadata, dict[str, Any]] | None = None
         self._learnt: tuple[MetadataResponse, Metadata] | None = None
@@ -225,6 +230,8 @@ class Cluster:
         codes: Callable[[ResponseT], Iterable[int]] = top_level,
     ) -> ChangeAnswer[ResponseT]:
         """As `ask`, for a change that the controller refuses when it has been carried out already."""
+        if self.client.route.address_map and not self.brokers:
+            self.refresh(deadline)  # checks the mappings
         backoff = Backoff()
         unknown: DeadlineExceeded | None = None
         may_be_repeated = False
@@ -311,7 +318,27 @@ class Cluster:
         self, requests: Mapping[int, RequestMessage[ResponseT]], deadline: Deadline
     ) -> Gathered[int, ResponseT]:
         """Ask several brokers by id at once; those that do not answer in time are named in `missing`."""
-        return self.client.scatter({node: (self.address(node), asked) for node, asked in requests.items()}, deadline)
+        addressed = {node: (self.address(node), asked) for node, asked in requests.items()}
+        gathered = self.client.scatter(addressed, deadline)
+        late = (broker.node_id for broker, answered in self._identified.items() if not answered)
+        self._check_mappings(gathered.answers.keys() & late & self.brokers.keys(), deadline)
+        return gathered
+
+    def misrouted(self, brokers: Collection[int], deadline: Deadline) -> dict[int, LogctlError]:
+        """Return an error for each of these brokers at whose address another broker answers."""
+        known = self.brokers
+        if not brokers or len(known) < 2:
+            return {}
+        from logctl.client.broker_identity import identity_errors
+
+        addresses = {node: broker.address for node, broker in known.items()}
+        results = identity_errors(self.client, addresses, brokers, deadline)
+        self._identified |= {known[node]: node in results for node in brokers if not results.get(node)}
+        return {node: error for node, error in sorted(results.items()) if error}
+
+    def _check_mappings(self, brokers: Collection[int], deadline: Deadline) -> None:
+        if self.checks_mappings and (failures := list(self.misrouted(brokers, deadline).values())):
+            raise OperationFailed("; ".join(failure.message for failure in failures), failures[0].hint)
 
     def address(self, node_id: int) -> Address:
         """Where broker `node_id` listens. Raises Unreachable when the cluster does not list it."""
@@ -379,6 +406,9 @@ class Cluster:
             ) from None
         except Unreachable:
             response = self._ask_each_entrance(request, deadline)
+        if self.client.route.address_map:
+            brokers = self._learn(response, is_whole=topics is None).brokers
+            self._check_mappings([node for node in brokers if brokers[node] not in self._identified], deadline)
         if self.reading is not None:
             self.reading.add(response, is_whole=topics is None)
         return self._learn(response, is_whole=topics is None)

@@ -3,26 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
 
 from logctl.admin.contexts.context_listing import TestedBroker
 from logctl.client.admin.cluster import probe_brokers
-from logctl.client.admin.configs import misrouted_brokers
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError, OperationFailed
-
-_SLOW_BROKER_S: Final = 2.0
+from logctl.common.errors import LogctlError
 
 
 def broker_failures(cluster: Cluster, deadline: Deadline) -> dict[int, LogctlError]:
     """Connect to each broker of the last metadata, and return why a broker cannot be used."""
     answers, failures = probe_brokers(cluster, cluster.brokers, deadline.at_most(deadline.left_s / 2))
-    for broker, other in misrouted_brokers(cluster, answers, deadline.at_most(_SLOW_BROKER_S)).items():
-        failures[broker] = OperationFailed(
-            f"advertised address {cluster.address(broker)} of broker {broker} leads to broker {other}",
-            "give each broker its own forwarded port and --map-address, or correct advertised.listeners",
-        )
+    failures |= cluster.misrouted(answers, deadline)
     return dict(sorted(failures.items()))
 
 

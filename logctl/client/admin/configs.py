@@ -16,6 +16,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.description import Trait
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
+from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.amounts import in_unit_of
@@ -196,28 +197,6 @@ def describe_each(
     return Gathered(settings, missing)
 
 
-def misrouted_brokers(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> dict[int, int]:
-    """Return the brokers at whose address another broker answers, each with that other broker.
-
-    No response names its sender, but a broker describes only its own settings. Where the user may not read these, no
-    broker is returned.
-    """
-
-    def described(asked: Mapping[int, Iterable[int]]) -> dict[int, list[int]]:
-        requests = {
-            broker: _describe_request([Entity("broker", str(node)) for node in nodes], ["broker.id"], detailed=False)
-            for broker, nodes in asked.items()
-        }
-        return {
-            broker: [int(result.resource_name) for result in response.results if not result.error_code]
-            for broker, response in cluster.scatter(requests, deadline).answers.items()
-        }
-
-    suspects = [broker for broker, own in described({broker: [broker] for broker in brokers}).items() if not own]
-    others = described({broker: cluster.brokers.keys() - {broker} for broker in suspects})
-    return {broker: nodes[0] for broker, nodes in others.items() if len(nodes) == 1}
-
-
 def topic_configs(
     cluster: Cluster, topics: Iterable[str], deadline: Deadline, names: list[str] | None = None
 ) -> tuple[dict[str, list[DescribeConfigsResourceResult]], dict[str, LogctlError]]:
@@ -286,10 +265,7 @@ def topic_chunks(partitions_by_topic: Mapping[str, int]) -> Iterator[list[str]]:
 
 
 def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, detailed: bool) -> DescribeConfigsRequest:
-    from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
-
-    resources = [DescribeConfigsResource(*entity.resource, names) for entity in entities]
-    return DescribeConfigsRequest(resources=resources, include_synonyms=detailed, include_documentation=detailed)
+    return settings_request((entity.resource for entity in entities), names, detailed=detailed)
 
 
 def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | None:

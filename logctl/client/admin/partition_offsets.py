@@ -22,8 +22,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
-from logctl.client.positions import TopicPartition, by_topic, entries_request, offsets_request
+from logctl.client.positions import TopicPartition, by_topic, offsets_request
 from logctl.client.read_errors import may_pass, read_refusal
+from logctl.client.read_requests import entries_request
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.wire import errors

@@ -31,6 +31,10 @@ TokenSource = Callable[[], str]
 
 ENDPOINT: Final = "sasl.oauthbearer.token.endpoint.url"
 _UNTRUSTED: Final = "CERTIFICATE_VERIFY_FAILED"
+_REACH_HINT: Final = (
+    f"check {ENDPOINT}; the endpoint is not reached through a context's --ssh, --proxy or --map-address, so use "
+    "logctl.oauth.token.command for an endpoint behind a tunnel"
+)
 _TRUST_HINT: Final = (
     "to trust the OAuth token endpoint's certificate authority, set https.ca.location in a client, or the environment "
     "variable SSL_CERT_FILE of a node; the certificate must name the endpoint's host"
@@ -122,7 +126,7 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, truststo
             ) from None
         except ValueError as error:
             problem = f"the OAuth token endpoint {url} did not return a token: {error}"
-            raise Unreachable(problem, _TRUST_HINT if _UNTRUSTED in str(error) else f"check {ENDPOINT}") from None
+            raise Unreachable(problem, _TRUST_HINT if _UNTRUSTED in str(error) else _REACH_HINT) from None
 
     return fetch
 

@@ -151,6 +151,8 @@ def test_access_is_unknown_unless_acls_alone_decide(site, monkeypatch):
 
     site.run("nodes", "acl grant --principal User:ann --operation read --topic vault")
     assert [allowed(name) for name in ("nodes", "redpanda", "confluent-cloud")] == [False, None, None]
+    explained = site.run("msk-serverless", "acl explain --principal User:eve --operation read --topic vault")
+    assert "acl grant" not in explained.out + explained.err
     monkeypatch.setattr(Client, "uses_iam", True)
     assert allowed("nodes") is None
     assert "IAM" in site.run("nodes", "acl grant --deny-principal User:eve --operation read --topic vault -y").err
@@ -238,6 +240,9 @@ def test_a_replica_on_an_absent_broker_is_not_in_sync(site, monkeypatch):
     monkeypatch.setattr(site.models["redpanda"], "absent_broker", 3)
     partitions = site.run("redpanda", "partition list orders --under-replicated -o json").json["partitions"]
     assert [sorted(partition["isr"]) for partition in partitions] == [[1, 2], [1, 2]]
+    health = site.run("redpanda", "cluster health -o json", 1).out
+    assert "start the broker" in health
+    assert not re.search("node decommission|partition elect", health)
 
 
 def test_unreported_disks_and_replicas_are_not_called_fine(site):
@@ -261,3 +266,14 @@ def test_settings_that_are_known_to_fail_are_named(site):
     preview = site.run("redpanda", "topic create planned --config min.insync.replicas=1 --dry-run")
     assert "ignores min.insync.replicas" in preview.out + preview.err
     assert "account number" in site.run("confluent-cloud", "acl list --principal User:123456", 2).err
+
+
+@pytest.mark.parametrize("name", ["nodes", "event-hubs"], ids=["by settings", "by leadership"])
+def test_every_command_names_swapped_mappings(site, name):
+    first, second, third = re.findall(r"127.0.0.1:\d+", site.run(name, "node list").out)
+    site.run("nodes", f"topic create spread-{name} --replica-assignment 1,2,3")
+    mappings = f"--map-address {second}={third} --map-address {third}={second}"
+    site.run("", f"context add swapped -b {first} {mappings} --replace")
+    for command in ("logdir list", "cluster health", "group describe billing", "record produce orders"):
+        assert "of broker 2 leads to broker 3" in site.run("swapped", command, 1).err
+    assert "of broker 3 leads to broker 2" in site.run("", "context test swapped", 4).err
