@@ -77,6 +77,7 @@ def site(tmp_path_factory):
     with ExitStack() as stack:
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         kfake = stack.enter_context(subprocess.Popen([franz_program(), "kfake"], text=True, **pipes))
+        stack.callback(kfake.kill)
         ports = stack.enter_context(backing_cluster(tmp_path_factory.mktemp("nodes")))
         models = {name: stack.enter_context(closing(model(ports))) for name, model in MODELS.items()}
         site = Site(ports, models, tmp_path_factory.mktemp("home"))
