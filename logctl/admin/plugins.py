@@ -232,3 +232,11 @@ def load(name: str) -> Any:
 def hooks(field: Callable[[Plugin], str]) -> list[Any]:
     """Import and return what each service names in an optional field of its declaration."""
     return [load(name) for name in map(field, plugins()) if name]
+
+
+def needs_broker(command: str, *, has_topic: bool) -> bool:
+    """Return whether a command, such as 'topic list', needs a broker. Others use only a service or an object store."""
+    if command in ("tier list", "tier restore"):
+        return has_topic
+    service = service_commands().get(command.partition(" ")[0])
+    return service is None or service.needs_broker

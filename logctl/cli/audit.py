@@ -14,7 +14,6 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import options, output
 from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
-from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import History
@@ -102,11 +101,12 @@ def list_command(
     Example:
       logctl audit list --state interrupted
     """
+    from logctl.admin.changes.history import checked_states
     from logctl.admin.changes.recorded_clusters import context_names
     from logctl.cli.shell.journal_selection import records_to_list
 
     history = _history()
-    wanted = _states(state)
+    wanted = checked_states(state or ())
     selected = records_to_list(history.records, bootstrap, context, all_clusters=all_clusters)
     records = [record for record in selected if not wanted or record.state in wanted]
     items = [listed(one) for one in records[-limit if limit else 0 :]]
@@ -208,18 +208,6 @@ def _history_for(plan_id: str | None, target: ClusterTarget, *, is_confirmed: bo
     history = _history()
     records = records_to_search(history.records, plan_id or "", target, is_confirmed=is_confirmed)
     return history._replace(records=records)
-
-
-def _states(given: list[str] | None) -> set[str]:
-    from logctl.admin.changes.history import STATES
-
-    for state in given or ():
-        if state not in STATES:
-            raise UsageError(
-                f"--state: {state!r} is not a state of a change in the audit journal",
-                f"choose from: {', '.join(STATES)}",
-            )
-    return set(given or ())
 
 
 def _of_journal(history: History) -> dict[str, Any]:

@@ -9,7 +9,7 @@ import typer
 from logctl.admin.changes.registry import find
 from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
-from logctl.cli.shell.output import Format, note
+from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import add_noun
 from logctl.common.errors import UsageError
 
@@ -90,16 +90,6 @@ def export_command(
     Example:
       logctl connector export orders-sink > orders-sink.yaml
     """
-    from logctl.services.connect.admin.reads import exported
-    from logctl.services.connect.admin.rest import ConnectApi
-    from logctl.services.connect.admin.status import select_connectors
+    from logctl.services.connect.admin.reads import export_document
 
-    found = select_connectors(ConnectApi(session), connectors or ())
-    write_document({"connectors": [exported(connector) for connector in found]}, form)
-    for connector in found:
-        if masked := [name for name, value in connector.masked.items() if value != connector.config[name]]:
-            note(
-                f"connector {connector.name}: masked {', '.join(masked)}; applying the file keeps their current "
-                "values. To create the connector from the file, give env:NAME for each, or export harmless settings "
-                "with -X logctl.connector.show=NAME"
-            )
+    write_document(export_document(session, connectors or ()), form)

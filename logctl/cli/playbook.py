@@ -21,7 +21,6 @@ from logctl.cli.shell.command import (
     required,
 )
 from logctl.cli.shell.exits import Exit
-from logctl.common.errors import Declined, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import ClusterTarget, Session
@@ -158,10 +157,11 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
     Example:
       logctl playbook plan raise-replication-factor -p topic=orders
     """
+    from logctl.admin.playbooks.launch import plan_run
     from logctl.cli.shell.playbook_run import show_consequences
 
     playbook = _open(name)
-    planned = _planned(session, playbook, _values(playbook, parameters))
+    planned = plan_run(session, playbook, _values(playbook, parameters))
     show_consequences(planned)
     view = PLANNED.view(
         [planned_item(one) for one in planned.steps],
@@ -206,17 +206,14 @@ def resume(
     """
     from logctl.admin.changes.history import DONE
     from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
+    from logctl.admin.playbooks.launch import refuse_begun_rollback
     from logctl.cli.shell.session import connected
 
     record = _settled(call, run_id, "resumed")
     if record.state == DONE:
         output.note(f"playbook run {record.run_id} is done; nothing to do")
         return Exit.DONE
-    if record.is_rollback:
-        raise Declined(
-            f"playbook run {record.run_id} cannot be resumed: its rollback has started",
-            f"finish the rollback with `logctl playbook rollback {record.run_id}`",
-        )
+    refuse_begun_rollback(record)
     playbook = reloaded_playbook(record) if reload or _takes_edit(record, call) else recorded_playbook(record)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
@@ -354,42 +351,11 @@ def _takes_edit(record: PlaybookRecord, call: CommonOptions) -> bool:
 
 def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str] | None) -> dict[str, Any]:
     """The parameters of an earlier run. Its secrets are not in the journal: they are given or asked for again."""
-    from logctl.admin.playbooks.model import SECRET
-    from logctl.admin.playbooks.parameters import given_pairs, values_of
+    from logctl.admin.playbooks.launch import recorded_values
+    from logctl.admin.playbooks.parameters import given_pairs
     from logctl.cli.shell.playbook_run import asked
 
-    given = given_pairs(pairs or [])
-    secrets = {
-        one.name: one
-        for one in playbook.parameters
-        if one.type == SECRET and record.parameters.get(one.name, one.required)
-    }
-    if others := sorted(given.keys() - secrets.keys()):
-        raise UsageError(
-            f"cannot set {others[0]!r}: playbook run {record.run_id} uses no secret parameter of that name",
-            "pass only secret parameters when you resume or roll back a playbook run; the other parameters keep "
-            "the values that the run started with",
-        )
-    values = {one.name: record.parameters.get(one.name) for one in playbook.parameters}
-    for name, parameter in secrets.items():
-        values[name] = given[name] if name in given else asked(parameter)
-        if values[name] is None:
-            raise UsageError(
-                f"the secret parameter {name} was not saved with the playbook run", f"add -p {name}=env:VARIABLE"
-            )
-    return values_of(playbook, values)
-
-
-def _planned(
-    session: Session, playbook: Playbook, values: dict[str, Any], record: PlaybookRecord | None = None
-) -> PlaybookPlan:
-    from logctl.admin.playbooks.consequences import with_consequences
-    from logctl.admin.playbooks.planning import PlaybookPlanner, refuse_other_context
-    from logctl.admin.playbooks.remote_access import machines
-
-    refuse_other_context(session, playbook)
-    planned = PlaybookPlanner(session, record, machines(session, playbook)).whole(playbook, dict(values))
-    return with_consequences(planned, session)
+    return recorded_values(playbook, record, given_pairs(pairs or []), asked)
 
 
 def _carry_out(
@@ -400,20 +366,15 @@ def _carry_out(
     approve: bool,
     record: PlaybookRecord | None = None,
 ) -> int:
-    from logctl.admin.changes.recorded_clusters import refuse_other_cluster
+    from logctl.admin.playbooks.launch import plan_run, raise_first_refusal
     from logctl.admin.playbooks.run import PlaybookRun
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
 
-    planned = _planned(session, playbook, values, record)
+    planned = plan_run(session, playbook, values, record)
     whole = planned.whole()
-    if record is not None:
-        refuse_other_cluster(record.cluster_id, whole.cluster_id, f"playbook run {record.run_id}")
     show_plan(planned, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
-    if planned.refusals:
-        first = planned.refusals[0]
-        message = f"playbook step {first.key} would be refused: {first.sentences[0]}"
-        raise OperationFailed(message, *first.sentences[1:2])
+    raise_first_refusal(planned)
     if call.flags.dry_run:
         return _dry(planned, call)
     if whole.steps:
@@ -452,21 +413,15 @@ def _front(
 
 def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookRecord:
     """The run, unless another process carries it out or it was taken back. Raises Declined."""
-    from logctl.admin.changes.history import RUNNING, UNDONE
     from logctl.admin.changes.journal import Journal
+    from logctl.admin.playbooks.launch import refuse_unsettled
     from logctl.admin.playbooks.runs import PlaybookRuns, read_runs
     from logctl.cli.shell.journal_selection import records_to_search
 
     wanted = required(run_id, _NO_RUN)
     records = records_to_search(read_runs(Journal()).records, wanted, call.target, is_confirmed=call.flags.yes)
     record = PlaybookRuns(records).find(wanted)
-    if record.state == RUNNING:
-        raise Declined(
-            f"playbook run {record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",
-            "wait for the playbook run to finish, or stop its process",
-        )
-    if record.state == UNDONE:
-        raise Declined(f"playbook run {record.run_id} cannot be {verb}: the run was already rolled back")
+    refuse_unsettled(record, verb)
     return record
 
 

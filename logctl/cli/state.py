@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Any, cast
+from typing import TYPE_CHECKING, Annotated, cast
 
 import typer
 
@@ -13,11 +13,9 @@ from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.options import Output, Verbose
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
-from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.state.files import OwnerScope
     from logctl.admin.state.imports import ApplyFiles
 
 Subjects = Annotated[
@@ -88,10 +86,10 @@ def export_command(
     Example:
       logctl state export --kind topics --topic 'orders*' --owner orders > orders.yaml
     """
-    from logctl.admin.state.export import export_state
+    from logctl.admin.state.export import export_scope, export_state
 
     patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
-    scope, everything = _scope(kind, patterns | {"schemas": subject, "connectors": connector})
+    scope, everything = export_scope(kind, patterns | {"schemas": subject, "connectors": connector})
     exported = export_state(session, owner, scope, as_far_as_offered=everything)
     for sentence in exported.left_out:
         output.warn(sentence)
@@ -124,24 +122,3 @@ def plan_command(
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))._replace(needs_passwords=False)
     return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose))
-
-
-def _scope(kinds: list[str] | None, patterns: dict[str, list[str] | None]) -> tuple[OwnerScope, bool]:
-    """What is to be exported, and whether no kind was given. A pattern without --kind chooses its kind."""
-    from logctl.admin.state.files import KINDS, OwnerScope, RulePattern
-
-    given = dict.fromkeys(KINDS) | patterns
-    chosen = list(kinds or [kind for kind in KINDS if given[kind]])
-    for kind in chosen:
-        if kind not in KINDS:
-            raise UsageError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
-    for kind in KINDS:
-        if given[kind] and kind not in chosen:
-            raise UsageError(
-                f"a pattern selects {kind} to export, but --kind does not include {kind}",
-                f"add --kind {kind}, or leave out the pattern that selects {kind} to export",
-            )
-    scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
-    if "acls" in scopes:
-        scopes["acls"] = tuple(RulePattern(principal) for principal in scopes["acls"])
-    return OwnerScope(scopes), not chosen

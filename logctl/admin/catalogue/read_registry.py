@@ -152,6 +152,14 @@ def arguments_of(noun: str, verb: str, *names: str) -> Callable[[], Iterable[Cha
     return lambda: find(noun, verb).fields_named(*names)
 
 
+def with_cluster_id(view: View, listing: Listing, session: Session) -> View:
+    """Return the view with the cluster id, if its document has that field."""
+    if "cluster_id" not in view.extra and listing.also is not None and "cluster_id" in listing.also.__annotations__:
+        cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
+        view = view._replace(extra={"cluster_id": cluster_id, **view.extra})
+    return view
+
+
 def find_read(name: str) -> RegisteredRead:
     """The read of a command: 'topic list'."""
     noun, _, verb = name.partition(" ")

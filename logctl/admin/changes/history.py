@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
@@ -247,3 +247,14 @@ def _taken_in(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> b
     except (LookupError, TypeError, ValueError, AttributeError):
         return False
     return isinstance(records[plan_id].document, Mapping)
+
+
+def checked_states(given: Sequence[str]) -> set[str]:
+    """Return the named states of plans. Raises UsageError for an unknown state."""
+    for state in given:
+        if state not in STATES:
+            raise UsageError(
+                f"--state: {state!r} is not a state of a change in the audit journal",
+                f"choose from: {', '.join(STATES)}",
+            )
+    return set(given)

@@ -35,7 +35,7 @@ def java_properties(target: ClusterTarget, found: ConnectionSettings, ask: Ask) 
     values = MergedProperties()
     saved = of_context(found.context)[0] if found.context else []
     file = from_file(target.command_config)[0] if target.command_config else []
-    for given in (*saved, *file, *from_flags(target.properties)):
+    for given in (*saved, *file, *from_flags(target.properties, target.secrets)):
         values.take(given)
     properties = {"security.protocol": found.protocol}
     if found.access.tls is not None:

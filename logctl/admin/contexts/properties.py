@@ -86,9 +86,10 @@ class MergedProperties(dict[str, Given]):
 # -- where properties come from ----------------------------------------------------------------------------------------
 
 
-def from_flags(pairs: Iterable[str]) -> list[Given]:
-    """Of -X name=value. Raises UsageError for what would be ignored, and for secrets: others can see a command line."""
-    return [_flag(pair) for pair in pairs]
+def from_flags(pairs: Iterable[str], secrets: Iterable[tuple[str, Secret]] = ()) -> list[Given]:
+    """Return the properties of -X name=value, and the `secrets` of a program. Raises UsageError for a property that
+    would be ignored, and for a secret among the pairs: others can see a command line."""
+    return [*map(_flag, pairs), *(_flag(f"{name}=")._replace(value=secret.reveal()) for name, secret in secrets)]
 
 
 def _flag(pair: str) -> Given:

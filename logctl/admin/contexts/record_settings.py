@@ -74,4 +74,8 @@ def _given(target: ClusterTarget, connection_settings: ConnectionSettings) -> li
 def _sources(target: ClusterTarget, connection_settings: ConnectionSettings) -> list[list[Given]]:
     """Return the properties of the context, of --command-config and of the flags."""
     saved = of_context(connection_settings.context)[0] if connection_settings.context is not None else []
-    return [saved, from_file(target.command_config)[0] if target.command_config else [], from_flags(target.properties)]
+    return [
+        saved,
+        from_file(target.command_config)[0] if target.command_config else [],
+        from_flags(target.properties, target.secrets),
+    ]

@@ -108,7 +108,7 @@ def service_settings(
     context = connection_settings.context
     saved = _of_kind(kind, of_context(context)[0] if context is not None else ())
     file = _of_kind(kind, from_file(target.command_config)[0] if target.command_config else ())
-    flags = _of_kind(kind, from_flags(target.properties))
+    flags = _of_kind(kind, from_flags(target.properties, target.secrets))
     saved_urls, file_urls = _urls_in(kind, saved), _urls_in(kind, file)
     urls = _overriding(kind, target) or file_urls or saved_urls
     is_of_context = set(urls) <= set(saved_urls)
@@ -137,7 +137,7 @@ def overriding_urls(target: ClusterTarget) -> dict[str, str]:
 def _overriding(kind: ServiceKind, target: ClusterTarget) -> tuple[str, ...]:
     return (
         parse_urls(kind, target.services.get(kind.name) or "")
-        or _urls_in(kind, _of_kind(kind, from_flags(target.properties)))
+        or _urls_in(kind, _of_kind(kind, from_flags(target.properties, target.secrets)))
         or parse_urls(kind, "" if target.is_temporary or target.is_mirror_side else os.environ.get(kind.variable, ""))
     )
 

@@ -16,6 +16,7 @@ from logctl.admin.contexts.target import (
     refuse_to_ask,
     resolve_connection,
 )
+from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster
@@ -120,11 +121,16 @@ def open_session(
 
 @contextmanager
 def session_with(
-    found: ConnectionSettings, target: ClusterTarget, timeout_s: float, front_end: FrontEnd = SILENT
+    found: ConnectionSettings,
+    target: ClusterTarget,
+    timeout_s: float,
+    front_end: FrontEnd = SILENT,
+    open_client: Client | None = None,
 ) -> Iterator[Session]:
-    """As `open_session`, for a target that was looked up before: its passwords are not asked for again."""
+    """As `open_session`, for a target that was looked up before: its passwords are not asked for again.
+    `open_client`: a client of these settings, which is used and left open."""
     context = found.context
-    with found.client() as client:
+    with nullcontext(open_client) if open_client else found.client() as client:
         client.on_throttle = front_end.on_throttle
         cluster, deadline = Cluster(client), Deadline(timeout_s, clock_s)
         cluster.warn_operator = cache(front_end.warn)  # each warning once

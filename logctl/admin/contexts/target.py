@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.properties import Given
     from logctl.security.channel import Access
     from logctl.security.secret_sources import Ask
+    from logctl.security.secrets import Secret
 
 BOOTSTRAP_VARIABLE: Final = "LOGCTL_BOOTSTRAP_SERVER"
 CONTEXT_VARIABLE: Final = "LOGCTL_CONTEXT"
@@ -52,6 +53,8 @@ class ClusterTarget(NamedTuple):
     broker_optional: bool = False
     is_temporary: bool = False
     is_mirror_side: bool = False
+    secrets: Sequence[tuple[str, Secret]] = ()
+    """Further properties, which a program gives as values. No suggested command line repeats them."""
 
 
 class RecordedCluster(Protocol):
@@ -196,7 +199,7 @@ def resolve_connection(
 
 def _resolve(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     refuse_credentials(target.bootstrap or "")
-    has_more = target.context or target.command_config or target.properties
+    has_more = target.context or target.command_config or target.properties or target.secrets
     if target.bootstrap and not has_more and "://" not in target.bootstrap:
         return ConnectionSettings(parse_addresses(target.bootstrap))
     from logctl.admin.contexts.contexts import there_are_some
@@ -210,7 +213,7 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     from logctl.admin.contexts import properties
     from logctl.admin.contexts.contexts import load
 
-    flags = properties.from_flags(target.properties)
+    flags = properties.from_flags(target.properties, target.secrets)
     file, warnings = properties.from_file(target.command_config) if target.command_config else ([], [])
     context = load().named(target.context) if target.context else None
     is_default = context is None and not (target.bootstrap or _address_in(flags) or _address_in(file))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access import acls, quotas, users
@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
-from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern, noun_of
+from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.wording import listed
@@ -22,7 +22,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern
 
 
@@ -33,6 +33,25 @@ class Exported(NamedTuple):
     document: dict[str, Any]
     left_out: list[str]
     failures: dict[str, LogctlError]
+
+
+def export_scope(kinds: Sequence[str] | None, patterns: Mapping[str, Sequence[str] | None]) -> tuple[OwnerScope, bool]:
+    """Return what is to be exported, and whether no kind was given. A pattern without --kind chooses its kind."""
+    given = dict.fromkeys(KINDS) | dict(patterns)
+    chosen = list(kinds or [kind for kind in KINDS if given[kind]])
+    for kind in chosen:
+        if kind not in KINDS:
+            raise UsageError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
+    for kind in KINDS:
+        if given[kind] and kind not in chosen:
+            raise UsageError(
+                f"a pattern selects {kind} to export, but --kind does not include {kind}",
+                f"add --kind {kind}, or leave out the pattern that selects {kind} to export",
+            )
+    scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
+    if "acls" in scopes:
+        scopes["acls"] = tuple(RulePattern(principal) for principal in scopes["acls"])
+    return OwnerScope(scopes), not chosen
 
 
 def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_offered: bool = False) -> Exported:

@@ -34,7 +34,7 @@ import typer
 
 from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.listings.listing import Listing, View
-from logctl.admin.plugins import service_commands
+from logctl.admin.plugins import needs_broker, service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
 from logctl.common.errors import UsageError
@@ -66,8 +66,6 @@ _NAMING_CLUSTER: Final = {
     "to_cluster": "--to",
     **{f"{name}_url": f"--{name}" for name in KINDS},
 }
-_STORE_LISTINGS: Final = ("tier list", "tier restore")
-"""Without a topic these read only an object store."""
 _SHOWING: Final[Flags] = {
     "form": (options.Output, Format.TABLE),
     "columns": (options.Columns, None),
@@ -333,8 +331,8 @@ def with_flags(
 
     def shown(**given: Any) -> int | None:
         common = {name: given.pop(name) for name in flags}
-        lists_store = name in _STORE_LISTINGS and given.get("topic") is None and not common.get("plan_file")
-        broker_optional = lists_store or (service is not None and not service.needs_broker)
+        has_topic = given.get("topic") is not None or bool(common.get("plan_file"))
+        broker_optional = not needs_broker(name or noun, has_topic=has_topic)
         return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__

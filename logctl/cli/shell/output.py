@@ -18,7 +18,6 @@ from typing import Any, NamedTuple
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
-from logctl.admin.listings.units import UNKNOWN
 from logctl.common.errors import LogctlError, PartialFailure, UsageError
 
 
@@ -260,9 +259,9 @@ def as_table(columns: Sequence[Column], items: Iterable[Mapping[str, Any]]) -> s
 def _table_of(
     columns: Sequence[Column], items: Iterable[Mapping[str, Any]], layout: Layout, left_out: dict[str, None] | None
 ) -> str:
-    from logctl.cli.shell.tables import drawn, fitted
+    from logctl.admin.listings.tables import cells, drawn, fitted
 
-    rows: Sequence[Sequence[str]] = [[_table_cell(column.cell(item)) for column in columns] for item in items]
+    rows = cells(columns, items)
     titles: Sequence[str] = [column.title for column in columns] if layout.headers else []
     width = terminal_width()
     if width is not None:
@@ -271,10 +270,6 @@ def _table_of(
         (left_out if left_out is not None else {}).update(dict.fromkeys(missing))
     rows = [titles, *rows] if titles else rows
     return drawn(columns, rows) if rows else ""
-
-
-def _table_cell(value: object) -> str:
-    return UNKNOWN if value is None else neutral(str(value))
 
 
 def terminal_width() -> int | None:

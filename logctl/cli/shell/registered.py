@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 from typer.models import CommandInfo
 
-from logctl.admin.catalogue.read_registry import Poll, RegisteredRead
+from logctl.admin.catalogue.read_registry import Poll, RegisteredRead, with_cluster_id
 from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entries_of, find, module_of
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import Command, changing, polling
@@ -115,10 +115,7 @@ def _read_command(read: RegisteredRead) -> Command:
 
 def _completed(view: View, listing: Listing, session: Session) -> View:
     """Return the view with its exit code, and with the cluster id where its document has that field."""
-    if "cluster_id" not in view.extra and listing.also is not None and "cluster_id" in listing.also.__annotations__:
-        cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
-        view = view._replace(extra={"cluster_id": cluster_id, **view.extra})
-    return view._replace(code=_EXIT_CODES[view.outcome])
+    return with_cluster_id(view, listing, session)._replace(code=_EXIT_CODES[view.outcome])
 
 
 def _change_command(change: RegisteredChange, shell_flags: ShellFlags | None) -> Command:

@@ -226,7 +226,7 @@ class TableResultWriter(ResultWriter):
 
     def _write_fitted(self, width: int) -> None:
         """Texts are wrapped. If that is not enough, columns are left out from the right."""
-        from logctl.cli.shell.tables import drawn, fitted
+        from logctl.admin.listings.tables import drawn, fitted
 
         columns = [
             Column(title, str, number=is_number, prose=not is_number, spare=int(index > 0))

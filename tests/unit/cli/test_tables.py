@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
-from logctl.cli.shell.tables import drawn, fitted
+from logctl.admin.listings.tables import drawn, fitted
 
 NAME, SIZE = plain("NAME", "name"), plain("SIZE", "size", number=True)
 STATE, RACK = plain("STATE", "state", spare=USEFUL), plain("RACK", "rack", spare=DETAIL)

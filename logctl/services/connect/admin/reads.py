@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
+from logctl.admin.contexts.session import Session
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.connect.admin.listing import (
     ConnectCluster,
@@ -18,7 +19,14 @@ from logctl.services.connect.admin.listing import (
 from logctl.services.connect.admin.plugins import definitions_of, unknown_plugin
 from logctl.services.connect.admin.rest import ConnectApi, connector_path
 from logctl.services.connect.admin.sink_lag import group_of, sink_lags
-from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors, with_nulls, without_nulls
+from logctl.services.connect.admin.status import (
+    RUNNING,
+    Connector,
+    read_connectors,
+    select_connectors,
+    with_nulls,
+    without_nulls,
+)
 from logctl.services.connect.model.masked_texts import masked_text
 from logctl.services.connect.model.masking import masked_config
 
@@ -109,3 +117,16 @@ def cluster_item(api: ConnectApi) -> ConnectCluster:
         "connectors": len(connectors),
         "tasks": len(instances) - len(connectors),
     }
+
+
+def export_document(session: Session, patterns: Sequence[str]) -> dict[str, Any]:
+    """Return the connectors as a file for `connector apply`, with a note about each connector's masked settings."""
+    connectors = select_connectors(ConnectApi(session), patterns)
+    for connector in connectors:
+        if masked := [name for name, value in connector.masked.items() if value != connector.config[name]]:
+            session.front_end.note(
+                f"connector {connector.name}: masked {', '.join(masked)}; applying the file keeps their current "
+                "values. To create the connector from the file, give env:NAME for each, or export harmless settings "
+                "with -X logctl.connector.show=NAME"
+            )
+    return {"connectors": [exported(connector) for connector in connectors]}

@@ -10,12 +10,14 @@ from __future__ import annotations
 import sys
 import textwrap
 import types
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.short_names import NAME_SHARE, NAME_TITLES, NameRoom, short_names
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import UNKNOWN
 
 _GAP: Final = 2
 _PROSE: Final = 30
@@ -140,6 +142,12 @@ def _cells(strip: _Strip, width: int) -> list[str]:
 def _sign() -> str:
     """Return the ellipsis, or '..' if the encoding of stdout may lack that character."""
     return "…" if (sys.stdout.encoding or "").lower().replace("-", "").startswith("utf") else ".."
+
+
+def cells(columns: Sequence[Column], items: Iterable[Mapping[str, Any]]) -> Rows:
+    """Return a row of texts for each item."""
+    values = ([column.cell(item) for column in columns] for item in items)
+    return [[UNKNOWN if value is None else neutral(str(value)) for value in row] for row in values]
 
 
 def drawn(columns: Sequence[Column], rows: Rows) -> str:

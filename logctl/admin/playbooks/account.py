@@ -1,0 +1,140 @@
+"""The text of a playbook's plan and of its run's events, for the shell and the Python API."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.admin.changes.account import Display
+from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
+from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.outcomes import outcome, progress_text
+from logctl.admin.changes.preview import SHELL_HINT, DrawTable, consequence_lines, history_text, lines_text
+from logctl.admin.listings.setting_values import with_units
+from logctl.admin.listings.text import neutral
+from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
+from logctl.admin.playbooks.planning import CHANGES, REMOTE, TOLD, PlaybookPlan
+from logctl.admin.playbooks.run import (
+    PlaybookBegun,
+    PlaybookEvent,
+    PlaybookProgress,
+    PlaybookRetries,
+    PlaybookRollsBack,
+    PlaybookStepChanged,
+    PlaybookTells,
+    PlaybookWaits,
+    PlaybookWarns,
+)
+from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, read_runs
+from logctl.admin.remote.events import RemoteOutput
+from logctl.common.errors import LogctlError
+
+_SHOWN: Final = 30
+_SEEN_SHOWN: Final = 10
+"""How many changes of a step are listed one by one."""
+
+
+def consequences_text(plan: PlaybookPlan, width: int | None, *, verbose: bool) -> str:
+    """Return the consequences and the warnings of all steps, followed by an empty line."""
+    lines = consequence_lines(plan.consequences, plan.warnings, None if verbose else SHELL_HINT)
+    return lines_text(lines, width, "  ") + "\n" if lines else ""
+
+
+def plan_text(
+    plan: PlaybookPlan, verb: str, draw: DrawTable, width: int | None, *, verbose: bool, is_confirmed: bool = False
+) -> str:
+    """Return the title and risk, the consequences, and the steps. Of a confirmed plan only the commands on other
+    machines are listed, because the results repeat the other steps."""
+    whole = plan.whole(verb)
+    text = f"{neutral(whole.title)}    {whole.risk.name.lower()}\n\n" if whole.steps else ""
+    text += consequences_text(plan, width, verbose=verbose)
+    steps = [step for step in plan.steps if step.state != TOLD] if whole.steps or plan.refusals else []
+    if is_confirmed and not (verbose or plan.refusals):
+        steps = [step for step in steps if step.state == REMOTE]
+    for step in steps if verbose else steps[:_SHOWN]:
+        what = with_units("; ".join(step.sentences))
+        state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
+        text += neutral(f"  {step.key}  {step.title}: {state}{what}") + "\n"
+    if verbose:
+        text += history_text(whole.changes, draw)
+    elif len(steps) > _SHOWN:
+        text += f"  playbook steps not shown: {len(steps) - _SHOWN}; `logctl playbook plan` shows all steps\n"
+    return text
+
+
+class RunAccount:
+    """Describes the events of a playbook run on a display. `add` takes each event."""
+
+    def __init__(self, display: Display) -> None:
+        self.run_id = ""
+        self.reports: list[str] = []
+        self._display = display
+        self._seen = 0
+        self._turned_back = False
+        """A step with `on_failure: rollback` has failed: there is nothing to go on with."""
+
+    def document(self) -> PlaybookRunItem:
+        """Return the run as the journal has it."""
+        return run_item(read_runs(Journal()).find(self.run_id))
+
+    def advise(self, error: LogctlError) -> None:
+        """Add to the error's hint how to continue the run."""
+        if self.run_id and not self._turned_back:
+            error.hint = "; ".join(filter(None, [error.hint, self._way_on()]))
+
+    def _way_on(self) -> str:
+        goes_on = f"continue the playbook run with `logctl playbook resume {self.run_id}`"
+        return f"{goes_on}, or undo the completed steps with `logctl playbook rollback {self.run_id}`"
+
+    def add(self, event: PlaybookEvent) -> None:
+        if isinstance(event, PlaybookBegun):
+            self.run_id = event.run_id
+        elif isinstance(event, PlaybookStepChanged):
+            record = event.record
+            self._turned_back = self._turned_back or record.state in (TAKEN_BACK, STAYS)
+            self._display.show_status(f"playbook step {record.key}: {record.title}")
+            if self._seen > _SEEN_SHOWN:
+                self._display.print_line(f"{record.key}  and {self._seen - _SEEN_SHOWN} more")
+            is_reported = event.is_unnamed and self._seen > 0
+            self._seen = 0
+            if record.state != "begun" and not is_reported:
+                what = f" ({'; '.join(event.sentences)})" if event.sentences else ""
+                self._display.print_line(f"{record.key}  {record.title}: {record.state}{what}")
+        elif isinstance(event, PlaybookRollsBack):
+            self._turned_back = True
+        elif isinstance(event, PlaybookWaits):
+            self._display.show_status(
+                f"playbook step {event.key}: {event.sentence}; the wait times out in {event.left_s:.0f} s"
+            )
+        elif isinstance(event, PlaybookTells):
+            self._show_report(event.text)
+        elif isinstance(event, PlaybookProgress):
+            self._progress(event)
+        elif isinstance(event, PlaybookRetries):
+            self._display.print_line(f"{event.key}  {event.sentence}")
+        elif isinstance(event, PlaybookWarns):
+            self._display.warn(f"playbook step {event.key}: {event.sentence}")
+        elif isinstance(event, RemoteOutput):
+            self._show_remote(event)
+
+    def _show_report(self, text: str) -> None:
+        self.reports.append(text)
+        self._display.print_line(text)
+
+    def _show_remote(self, event: RemoteOutput) -> None:
+        for line in event.labelled_lines():
+            self._display.print_line(line)
+
+    def _progress(self, event: PlaybookProgress) -> None:
+        inner = event.event
+        if isinstance(inner, StepStarted):
+            self._display.show_status(f"playbook step {event.key}: {inner.step.sentence}")
+        elif isinstance(inner, Progressed):
+            self._display.show_status(f"playbook step {event.key}: {progress_text(inner)}")
+        elif isinstance(inner, Waiting):
+            self._display.show_status(f"playbook step {event.key}: waiting until the cluster shows the step's change")
+        elif isinstance(inner, GateClosed):
+            self._display.print_line(f"{event.key}  waiting: {'; '.join(inner.sentences)}")
+        elif isinstance(inner, Verified):
+            self._seen += 1
+            if self._seen <= _SEEN_SHOWN:
+                self._display.print_line(f"{event.key}  {outcome(inner)}")

@@ -1,0 +1,84 @@
+"""What a front end plans and checks before it starts, resumes or rolls back a playbook run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from logctl.admin.changes.history import RUNNING, UNDONE
+from logctl.admin.changes.recorded_clusters import refuse_other_cluster
+from logctl.admin.contexts.session import Session
+from logctl.admin.playbooks.consequences import with_consequences
+from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
+from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.planning import PlaybookPlan, PlaybookPlanner, refuse_other_context
+from logctl.admin.playbooks.remote_access import machines
+from logctl.admin.playbooks.runs import PlaybookRecord
+from logctl.common.errors import Declined, OperationFailed, UsageError
+
+
+def plan_run(
+    session: Session, playbook: Playbook, values: Mapping[str, Any], record: PlaybookRecord | None = None
+) -> PlaybookPlan:
+    """Plan a new run, or the rest of the run `record`, with the consequences of its steps."""
+    refuse_other_context(session, playbook)
+    planned = PlaybookPlanner(session, record, machines(session, playbook)).whole(playbook, dict(values))
+    if record is not None:
+        refuse_other_cluster(record.cluster_id, planned.cluster_id, f"playbook run {record.run_id}")
+    return with_consequences(planned, session)
+
+
+def raise_first_refusal(planned: PlaybookPlan) -> None:
+    """Raise OperationFailed if a step would be refused."""
+    if planned.refusals:
+        first = planned.refusals[0]
+        message = f"playbook step {first.key} would be refused: {first.sentences[0]}"
+        raise OperationFailed(message, *first.sentences[1:2])
+
+
+def refuse_unsettled(record: PlaybookRecord, verb: str) -> None:
+    """Raise Declined if the run is still running or was rolled back. `verb` is 'resumed' or 'rolled back'."""
+    if record.state == RUNNING:
+        raise Declined(
+            f"playbook run {record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",
+            "wait for the playbook run to finish, or stop its process",
+        )
+    if record.state == UNDONE:
+        raise Declined(f"playbook run {record.run_id} cannot be {verb}: the run was already rolled back")
+
+
+def refuse_begun_rollback(record: PlaybookRecord) -> None:
+    """Raise Declined for a run that cannot be resumed because its rollback has started."""
+    if record.is_rollback:
+        raise Declined(
+            f"playbook run {record.run_id} cannot be resumed: its rollback has started",
+            f"finish the rollback with `logctl playbook rollback {record.run_id}`",
+        )
+
+
+def recorded_values(
+    playbook: Playbook,
+    record: PlaybookRecord,
+    given: Mapping[str, Any],
+    ask: Callable[[PlaybookParameter], str | None] = lambda parameter: None,
+) -> dict[str, Any]:
+    """Return the parameters of an earlier run. Its secrets are not in the journal, so they are `given` or asked for."""
+    secrets = {
+        parameter.name: parameter
+        for parameter in playbook.parameters
+        if parameter.type == SECRET and record.parameters.get(parameter.name, parameter.required)
+    }
+    if others := sorted(given.keys() - secrets.keys()):
+        raise UsageError(
+            f"cannot set {others[0]!r}: playbook run {record.run_id} uses no secret parameter of that name",
+            "pass only secret parameters when you resume or roll back a playbook run; the other parameters keep "
+            "the values that the run started with",
+        )
+    values = {parameter.name: record.parameters.get(parameter.name) for parameter in playbook.parameters}
+    for name, parameter in secrets.items():
+        values[name] = given[name] if name in given else ask(parameter)
+        if values[name] is None:
+            raise UsageError(
+                f"the secret parameter {name} was not saved with the playbook run", f"add -p {name}=env:VARIABLE"
+            )
+    return values_of(playbook, values)
