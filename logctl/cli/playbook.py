@@ -238,7 +238,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
 
     record = _settled(call, run_id, "rolled back")
     playbook = recorded_playbook(record)
-    values = _recorded_values(playbook, record, secrets)
+    values = _recorded_values(playbook, record, secrets, for_rollback=True)
     with connected(_target(call.target, record), call.timeout) as session:
         back = with_consequences(plan_rollback(session, playbook, record), session)
         show_plan(back, "take back", verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
@@ -349,13 +349,15 @@ def _takes_edit(record: PlaybookRecord, call: CommonOptions) -> bool:
     return False
 
 
-def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str] | None) -> dict[str, Any]:
+def _recorded_values(
+    playbook: Playbook, record: PlaybookRecord, pairs: list[str] | None, *, for_rollback: bool = False
+) -> dict[str, Any]:
     """The parameters of an earlier run. Its secrets are not in the journal: they are given or asked for again."""
     from logctl.admin.playbooks.launch import recorded_values
     from logctl.admin.playbooks.parameters import given_pairs
     from logctl.cli.shell.playbook_run import asked
 
-    return recorded_values(playbook, record, given_pairs(pairs or []), asked)
+    return recorded_values(playbook, record, given_pairs(pairs or []), asked, for_rollback=for_rollback)
 
 
 def _carry_out(

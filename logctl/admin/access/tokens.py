@@ -73,6 +73,7 @@ class CreateToken(NamedTuple):
     renewers: tuple[str, ...]
     lifetime_ms: int
     mechanism: str
+    if_not_exists: bool = False
 
     def check(self) -> None:
         for principal in self.renewers if self.owner is None else (self.owner, *self.renewers):
@@ -85,9 +86,11 @@ class CreateToken(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         [resource] = self.wants().resources
         if snapshot.states[resource] is not None:
+            if self.if_not_exists:
+                return Plan("create a delegation token", notes=(f"{self.path} already exists",))
             raise UsageError(f"{self.path} already exists", "choose a new file to save the delegation token in")
         title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} and save it in {self.path}"
-        path, owner, renewers, lifetime_ms, mechanism = self
+        path, owner, renewers, lifetime_ms, mechanism, _ = self
         arguments = CreateTokenArguments(
             path=path, owner=owner, renewers=renewers, lifetime_ms=lifetime_ms, mechanism=mechanism
         )
@@ -102,6 +105,7 @@ class ChangeTokenExpiry(NamedTuple):
     verb: str
     token_id: str
     period_ms: int
+    if_exists: bool = False
 
     def check(self) -> None:
         """Accept any text as a token id."""
@@ -113,6 +117,8 @@ class ChangeTokenExpiry(NamedTuple):
         [resource] = self.wants().resources
         seen = snapshot.states[resource]
         if seen is None:
+            if self.if_exists:
+                return Plan(f"{self.verb} delegation token {self.token_id}", notes=(_unknown(self.token_id).message,))
             raise _unknown(self.token_id)
         title = f"{self.verb} delegation token {self.token_id} of {seen['owner']}"
         if self.period_ms != UNSET_MS:
@@ -162,7 +168,7 @@ def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outc
 def change_expiry(session: Session, arguments: ExpiryArguments, dry: bool) -> Outcomes:
     """Renew or expire a token, and wait until the broker shows the expiry time that the controller returned."""
     cluster, deadline = session.cluster, session.deadline
-    verb, token_id, period_ms = ChangeTokenExpiry(**arguments)
+    verb, token_id, period_ms, _ = ChangeTokenExpiry(**arguments)
     if dry:
         return {}
     token = list_tokens(cluster, deadline).get(token_id)

@@ -11,6 +11,7 @@ from logctl.admin.access.users import (
     CreateUser,
     Credential,
     check_name,
+    observe_users,
     refuse_unreadable,
     typed_password,
 )
@@ -26,13 +27,14 @@ STDIN = "-"
 
 class UserRequest(NamedTuple):
     """Create a user (`is_new`) or give it another password. `password`: the place where it is: 'prompt:' to ask for it,
-    '-' for a line of stdin, or what a plan can hold (env:NAME, file:PATH, keyring:SERVICE/USER)."""
+    '-' for a line of stdin, or what a plan can hold (env:NAME, file:PATH, keyring:SERVICE/USER); or the `Secret`."""
 
     name: str
-    password: str
+    password: str | Secret
     mechanism: str | None
     iterations: int = DEFAULT_ITERATIONS
     is_new: bool = False
+    if_not_exists: bool = False
 
     def check(self) -> None:
         """Check all arguments except the password, so that a wrong argument fails before the prompt. Raises
@@ -44,10 +46,16 @@ class UserRequest(NamedTuple):
         """Get the password, and return the operation. Raises UsageError for a password that cannot be read, is empty,
         or was typed in two ways."""
         credential = Credential(self._found(session), self.mechanism, self.iterations)
-        return (CreateUser if self.is_new else AlterUser)(self.name, credential)
+        if self.is_new:
+            return CreateUser(self.name, credential, self.if_not_exists)
+        return AlterUser(self.name, credential)
 
     def _found(self, session: Session) -> Secret | str:
+        if isinstance(self.password, Secret):
+            return self.password
         if self.password == ASK:
+            if self.if_not_exists and observe_users(session, (self.name,)).states:
+                return ASK  # the plan will have no step that needs the password
             return typed_password(session.front_end.ask_new(f"password of user {self.name}"))
         if self.password == STDIN and sys.stdin.isatty():
             session.front_end.warn("the terminal shows the password as you type; omit --password for a hidden prompt")

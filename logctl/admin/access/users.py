@@ -148,6 +148,7 @@ class CreateUser(NamedTuple):
 
     name: str
     credential: Credential
+    if_not_exists: bool = False
 
     def check(self) -> None:
         check_name(self.name)
@@ -159,9 +160,12 @@ class CreateUser(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         resource = self.wants().resources[0]
         snapshot.raise_failure(self.name)
-        if snapshot.states.get(resource) is not None:
+        if (existing := snapshot.states.get(resource)) is not None:
+            if self.if_not_exists:
+                return self._unchanged(existing["mechanisms"], snapshot)
             raise OperationFailed(
-                f"user {self.name} already exists", f"run `logctl user alter {self.name}` to change the password"
+                f"user {self.name} already exists",
+                f"run `logctl user alter {self.name}` to change the password, or add --if-not-exists to keep the user",
             )
         credential = self.credential
         mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
@@ -184,6 +188,16 @@ class CreateUser(NamedTuple):
             warnings=warnings,
             cluster_id=snapshot.cluster_id,
             wants=wants,
+        )
+
+    def _unchanged(self, mechanisms: Iterable[str], snapshot: Snapshot) -> Plan:
+        wanted = self.credential.mechanism
+        lacking = f"user {self.name} has no {wanted} password; add the password with `logctl user alter`"
+        return Plan(
+            f"create user {self.name}",
+            notes=(f"user {self.name} already exists, and keeps its password",),
+            warnings=(lacking,) if wanted and wanted not in mechanisms else (),
+            cluster_id=snapshot.cluster_id,
         )
 
 

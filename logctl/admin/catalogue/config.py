@@ -22,6 +22,7 @@ from logctl.admin.configs.listing import (
 )
 from logctl.admin.listings.listing import View
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.security.secrets import looks_secret
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
@@ -290,7 +291,8 @@ def _of_entities(build: Callable[..., Unresolved]) -> Callable[..., Unresolved]:
 def set_(
     named: Named,
     settings: Annotated[
-        Mapping[str, str] | None, Argument("The settings to change, with their new values.", "SETTING=VALUE")
+        Mapping[str, str] | None,
+        Argument("The settings to change, with their new values.", "SETTING=VALUE", is_secret_name=looks_secret),
     ] = None,
     *,
     delete_config: Annotated[

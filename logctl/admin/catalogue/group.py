@@ -484,7 +484,13 @@ def delete(
 
 
 @change(actions="group.set_offsets", risk=Risk.DESTRUCTIVE, example={"group": "billing", "topic": ["orders"]})
-def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = False) -> Operation | Unresolved:
+def delete_offsets(
+    group: Group,
+    *,
+    topic: Topics = (),
+    all_topics: AllTopics = False,
+    if_exists: Annotated[bool, Argument("Do not fail if the group does not exist.")] = False,
+) -> Operation | Unresolved:
     """Delete a group's committed offsets in the given topics. Refused for a topic that the group is consuming.
 
     Replaces kafka-consumer-groups --delete-offsets and kafka-share-groups --delete-offsets.
@@ -493,7 +499,11 @@ def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = 
     from logctl.admin.groups.reset_request import topics_of
     from logctl.admin.topics.dashed_names import for_partitions
 
-    return for_partitions(topic, lambda words: DeleteOffsets(group, topics_of(words, all_topics) or ()), is_strict=True)
+    return for_partitions(
+        topic,
+        lambda words: DeleteOffsets(group, topics_of(words, all_topics) or (), if_exists=if_exists),
+        is_strict=True,
+    )
 
 
 @change(actions="member.remove", risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})
@@ -504,6 +514,7 @@ def remove_members(
     ] = (),
     *,
     everyone: Annotated[bool, Argument("Remove all members of the group.", option="--all")] = False,
+    if_exists: Annotated[bool, Argument("Do not fail if the group or a member does not exist.")] = False,
 ) -> Unresolved:
     """Remove members from a group, so that their partitions are reassigned immediately.
 
@@ -514,4 +525,4 @@ def remove_members(
 
     if everyone and members:
         raise UsageError("--all cannot be combined with member names")
-    return RemoveMembers(group, None if everyone else members)
+    return RemoveMembers(group, None if everyone else members, if_exists=if_exists)

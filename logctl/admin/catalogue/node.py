@@ -207,6 +207,7 @@ def decommission(
     batch: Batch = None,
     allow: Allow = (),
     data: Data = None,
+    if_exists: Annotated[bool, Argument("Do not fail if the cluster has no such node.")] = False,
 ) -> Unresolved:
     """Remove a node permanently: take it out of the metadata quorum, stop it and unregister it.
 
@@ -223,7 +224,8 @@ def decommission(
     from logctl.admin.remote.node_requests import AnyNodeDecommission
 
     pace = pace_or_default(throttle, batch, per_broker, allow)
-    return ContinuableRequest(AnyNodeDecommission(DecommissionHere(Decommission(node, drain, pace=pace), data)))
+    operation = Decommission(node, drain, pace=pace, if_exists=if_exists)
+    return ContinuableRequest(AnyNodeDecommission(DecommissionHere(operation, data)))
 
 
 @change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})

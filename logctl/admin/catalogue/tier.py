@@ -14,6 +14,7 @@ from logctl.admin.tier.listing import TIERS, ListedTier
 from logctl.admin.tier.restore_listing import STORED_TOPICS
 from logctl.admin.tier.verify_listing import VERIFIED_TIERS
 from logctl.common.errors import UsageError
+from logctl.security.secrets import looks_secret
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -38,6 +39,7 @@ _StoreSettings = Annotated[
     Argument(
         "A broker setting with credentials for the remote storage; give a secret as env:NAME or file:PATH.",
         "NAME=VALUE",
+        is_secret_name=looks_secret,
     ),
 ]
 

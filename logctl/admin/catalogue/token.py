@@ -67,6 +67,7 @@ def create(
         Literal["SCRAM-SHA-256", "SCRAM-SHA-512"],
         Argument("SASL mechanism for logging in with the delegation token; the listener must enable it."),
     ] = "SCRAM-SHA-512",
+    if_not_exists: Annotated[bool, Argument("Do not fail if FILE already exists; no token is created then.")] = False,
 ) -> Operation:
     """Create a delegation token: temporary credentials, for example for a batch job.
 
@@ -74,7 +75,8 @@ def create(
     """
     from logctl.admin.access.tokens import CreateToken
 
-    return CreateToken(os.path.abspath(os.path.expanduser(file)), owner, renewer, _period_ms(lifetime), mechanism)
+    path = os.path.abspath(os.path.expanduser(file))
+    return CreateToken(path, owner, renewer, _period_ms(lifetime), mechanism, if_not_exists)
 
 
 @change(actions="token.renew", example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
@@ -111,6 +113,7 @@ def expire(
             "DURATION",
         ),
     ] = None,
+    if_exists: Annotated[bool, Argument("Do not fail if the delegation token does not exist.")] = False,
 ) -> Operation:
     """Expire a delegation token. Connections that already logged in with the token stay open.
 
@@ -118,7 +121,7 @@ def expire(
     """
     from logctl.admin.access.tokens import ChangeTokenExpiry
 
-    return ChangeTokenExpiry("expire", token, _period_ms(after))
+    return ChangeTokenExpiry("expire", token, _period_ms(after), if_exists)
 
 
 def _period_ms(text: str | None) -> int:

@@ -23,6 +23,7 @@ Password = Annotated[
         "Source of the password: env:NAME, file:PATH (mode 0600), keyring:SERVICE/USER, or '-' for stdin; never "
         "the password itself. By default logctl prompts for the password.",
         "PLACE",
+        takes_secret=True,
     ),
 ]
 _MECHANISM_HELP = "Set the password for this SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512."
@@ -74,6 +75,7 @@ def create(
         Argument(f"{_MECHANISM_HELP} Default: each mechanism enabled in the cluster, or else SCRAM-SHA-256.", "NAME"),
     ] = None,
     iterations: Iterations = None,
+    if_not_exists: Annotated[bool, Argument("Do not fail if the user already exists; its password is kept.")] = False,
 ) -> Unresolved:
     """Create a user that can log in with a password.
 
@@ -83,7 +85,9 @@ def create(
     from logctl.admin.access.users import DEFAULT_ITERATIONS
 
     rounds = DEFAULT_ITERATIONS if iterations is None else iterations
-    return UserRequest(name, password, mechanism and mechanism.upper(), rounds, is_new=True)
+    return UserRequest(
+        name, password, mechanism and mechanism.upper(), rounds, is_new=True, if_not_exists=if_not_exists
+    )
 
 
 @change(

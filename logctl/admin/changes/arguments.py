@@ -32,7 +32,8 @@ class Argument(NamedTuple):
     required argument is not given, where "no VALUE was named" does not fit. `also_adds`: positional values and those of
     `also` count together; otherwise they exclude each other. `aliases`: further spellings of the flag that the help
     shows. `hidden`: the whole option is one of Apache's tools, and not shown. `missing_hint`: the hint for `missing`.
-    `bare_name`: in a mapping, the name of a value that is given without one.
+    `bare_name`: in a mapping, the name of a value that is given without one. `takes_secret`: a text argument
+    also accepts a `Secret`. `is_secret_name`: selects the names in a mapping whose values the command never shows.
     """
 
     help: str
@@ -45,6 +46,8 @@ class Argument(NamedTuple):
     hidden: bool = False
     missing_hint: str = ""
     bare_name: str = ""
+    takes_secret: bool = False
+    is_secret_name: Callable[[str], bool] | None = None
 
 
 class ValueType(NamedTuple):
@@ -102,8 +105,14 @@ class ChangeArgument(NamedTuple):
         """Return the message when the argument is required and not given."""
         return self.about.missing or f"no {self.noun} was named"
 
+    def hides_entry(self, name: str) -> bool:
+        """Return whether this entry of a mapping argument stays out of plans, output and the journal."""
+        return self.about.is_secret_name is not None and self.about.is_secret_name(name)
+
     def convert(self, given: Any) -> Any:
         """Convert a value from the shell, a form or a file to the argument's type. Raises UsageError."""
+        if self.about.takes_secret and isinstance(given, Secret):
+            return given
         if self.about.bare_name and isinstance(given, str | int | list | tuple):
             given = [text if "=" in text else f"{self.about.bare_name}={text}" for text in _texts(given)]
         if self.type is dict and isinstance(given, str | list | tuple):
@@ -123,7 +132,7 @@ class ChangeArgument(NamedTuple):
 
     def words(self, value: Any) -> list[str]:
         """Return the argument's words on a command line. A secret is left to the shell's prompt."""
-        if self.is_secret:
+        if self.is_secret or isinstance(value, Secret):
             return []
         if self.type is bool:
             on, _, off = self.option.partition("/")

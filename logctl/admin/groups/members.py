@@ -76,6 +76,7 @@ class RemoveMembers(NamedTuple):
     group: str
     named: tuple[str, ...] | None
     present: tuple[Member, ...] = ()
+    if_exists: bool = False
 
     def check(self) -> None:
         """Raise UsageError if no member is named."""
@@ -89,9 +90,9 @@ class RemoveMembers(NamedTuple):
         """Return the operation with the group's current members. Raises OperationFailed when the group does not
         exist."""
         present = members_of(session.cluster, self.group, session.deadline)
-        if present is None:
+        if present is None and not self.if_exists:
             raise unknown_group(self.group, ())
-        return self._replace(present=present)
+        return self._replace(present=present or ())
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest(
@@ -102,7 +103,7 @@ class RemoveMembers(NamedTuple):
         snapshot.raise_any_failure()
         title = f"remove members of group {self.group}"
         missing = [name for name in self.named or () if not any(_is_called(member, name) for member in self.present)]
-        if missing:
+        if missing and not self.if_exists:
             raise OperationFailed(
                 f"group {self.group} has no member {' or '.join(missing)}",
                 f"run `logctl group members {self.group}` to list the members",
@@ -119,7 +120,9 @@ class RemoveMembers(NamedTuple):
             }  # fmt: skip
             changes.append(Change(resource, state, None))
             steps.append(Step("member.remove", sentence, arguments, Risk.DISRUPTIVE, (resource,)))
-        notes = () if steps else (f"group {self.group} has no members",)
+        notes = tuple(f"group {self.group} has no member {name}" for name in missing)
+        if not (steps or notes):
+            notes = (f"group {self.group} has no members",)
         return Plan(
             title,
             changes=tuple(changes),

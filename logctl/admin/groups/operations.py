@@ -186,6 +186,7 @@ class DeleteOffsets(NamedTuple):
     group: str
     scope: tuple[tuple[str, tuple[int, ...] | None], ...] = ()
     existing: tuple[str, ...] = ()
+    if_exists: bool = False
 
     def check(self) -> None:
         """Accept any scope."""
@@ -201,6 +202,8 @@ class DeleteOffsets(NamedTuple):
         title = f"delete committed offsets of group {self.group}"
         state = state_of_group(snapshot, self.group)
         if state is None:
+            if self.if_exists:
+                return Plan(title, notes=(f"group {self.group} does not exist",), cluster_id=snapshot.cluster_id)
             raise unknown_group(self.group, self.existing)
         current = positions(state)
         gone = [at for at in current if self._includes(at)]

@@ -83,6 +83,7 @@ class Decommission(NamedTuple):
     only_drain: bool = False
     pace: MoveLimits = MoveLimits()
     is_listed: bool = False
+    if_exists: bool = False
 
     def check(self) -> None:
         self.pace.check()
@@ -99,7 +100,7 @@ class Decommission(NamedTuple):
             if not isinstance(failure, NotOffered):
                 raise failure
         title = f"drain node {self.node_id}" if self.only_drain else f"decommission node {self.node_id}"
-        if not self.is_listed:
+        if not (self.is_listed or self.if_exists):
             self._refuse_strangers(snapshot)
         _refuse_hidden_topics(self.node_id, snapshot)
         parts = [self._drained(snapshot)]
@@ -248,6 +249,8 @@ class Decommission(NamedTuple):
                 else "the broker is not running, so nothing is left to do"
             )
             return f"broker {self.node_id} holds no replicas, and with ZooKeeper it need not be unregistered; {state}"
+        if self.node_id not in snapshot.brokers:
+            return f"node {self.node_id} is not in the cluster"
         host = snapshot.brokers[self.node_id].address.host
         raise Declined(
             f"node {self.node_id} holds no replicas, but runs on {host} and cannot be stopped from this machine",

@@ -19,6 +19,7 @@ from logctl.admin.playbooks.run import (
     PlaybookProgress,
     PlaybookRetries,
     PlaybookRollsBack,
+    PlaybookSees,
     PlaybookStepChanged,
     PlaybookTells,
     PlaybookWaits,
@@ -109,7 +110,7 @@ class RunAccount:
             self._show_report(event.text)
         elif isinstance(event, PlaybookProgress):
             self._progress(event)
-        elif isinstance(event, PlaybookRetries):
+        elif isinstance(event, PlaybookRetries | PlaybookSees):
             self._display.print_line(f"{event.key}  {event.sentence}")
         elif isinstance(event, PlaybookWarns):
             self._display.warn(f"playbook step {event.key}: {event.sentence}")

@@ -9,7 +9,7 @@ from logctl.admin.playbooks.expressions import Expression
 from logctl.admin.playbooks.model import LoopStep, Playbook, PlaybookStep
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.runs import PlaybookRecord
-from logctl.admin.playbooks.variables import item_name
+from logctl.admin.playbooks.variables import keyed_items
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text
 
@@ -51,8 +51,7 @@ def _altered_steps(
         if new is None or _effect(old) != _effect(new):
             yield key
         elif isinstance(old.kind, LoopStep) and isinstance(new.kind, LoopStep):
-            for item in record.items.get(key, ()):
-                inner = f"{key}.{item_name(old.kind.noun, item)}."
+            for inner, _ in keyed_items(key, old.kind, record.items.get(key, ())):
                 yield from _altered_steps(record, old.kind.steps, new.kind.steps, inner)
 
 

@@ -10,10 +10,12 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
 from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsFact, SnapshotFact, reads
+from logctl.admin.catalogue.topic import TopicFacts
 from logctl.admin.nodes.checks import CHECKS, parts_of
 from logctl.admin.nodes.health import look
 from logctl.admin.playbooks.model import MACHINE
-from logctl.common.errors import Unreachable
+from logctl.client.admin.configs import Entity, describe_each
+from logctl.common.errors import DeadlineExceeded, Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.inventory import RemoteHost
@@ -22,7 +24,17 @@ if TYPE_CHECKING:
 
 _DEFINED: Final = {fact.name: (read, fact) for read in reads() for fact in read.facts}
 
-FACTS: Final[Mapping[str, type]] = {name: fact.fields for name, (_, fact) in _DEFINED.items()}
+
+class ConfiguredTopicFacts(TopicFacts):
+    """An entry of `topics` after `with_configs`. Settings are large, so they are read only for steps that name them."""
+
+    configs: dict[str, str | None] | None
+
+
+FACTS: Final[Mapping[str, type]] = {
+    **{name: fact.fields for name, (_, fact) in _DEFINED.items()},
+    "topics": ConfiguredTopicFacts,
+}
 """Name of a variable -> its fields, or those of each of its entries."""
 UNRESERVED: Final = frozenset(
     name
@@ -94,6 +106,23 @@ def observed(session: Session, names: Iterable[str], projection: Projection | No
     found = _from_snapshot(session, [fact for _, fact in wanted if isinstance(fact, SnapshotFact)], projection)
     found |= {fact.name: _from_item(session, read, fact) for read, fact in wanted if isinstance(fact, ItemFact)}
     return found | {fact.name: _from_rows(session, read, fact) for read, fact in wanted if isinstance(fact, RowsFact)}
+
+
+def with_configs(
+    session: Session, topics: list[TopicFacts], projection: Projection | None
+) -> list[ConfiguredTopicFacts]:
+    """Add each topic's effective settings; null if the user may not read them, or the topic is only planned."""
+    described = describe_each(session.cluster, [Entity("topic", topic["name"]) for topic in topics], session.deadline)
+    for failure in described.missing.values():
+        if isinstance(failure, Unreachable | DeadlineExceeded):
+            raise failure
+    configs = {
+        entity.name: {
+            config.name: config.value for config in (projection.settings(entity, seen) if projection else seen)
+        }
+        for entity, seen in described.answers.items()
+    }
+    return [{**topic, "configs": configs.get(topic["name"])} for topic in topics]
 
 
 def _from_snapshot(session: Session, facts: list[SnapshotFact], projection: Projection | None) -> dict[str, Any]:

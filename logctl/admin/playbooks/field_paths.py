@@ -42,6 +42,14 @@ def item_type(noun: str) -> type:
     return MachineFacts if noun == MACHINE else FACTS[f"{noun}s"]
 
 
+def entry_type(text: str, variables: Types) -> Any:
+    """Return the type of the entries of a list variable, which may be filtered; None for any other expression."""
+    tokens, at = _TOKEN.findall(text), 1
+    while tokens[at : at + 3] == [".", "filter", "("]:
+        at = _closing(tokens, at + 2) + 1
+    return _entry(variables.get(tokens[0])) if at == len(tokens) else None
+
+
 def unknown_fields(text: str, variables: Types) -> Iterator[UnknownField]:
     """Yield each field that the expression reads from a table or list that lacks it."""
     return _in_tokens([token for token in _TOKEN.findall(text) if not token.startswith("//")], variables)

@@ -9,7 +9,7 @@ from logctl.admin.changes.history import RUNNING, UNDONE
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.consequences import with_consequences
-from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
+from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter, has_undo_steps
 from logctl.admin.playbooks.parameters import values_of
 from logctl.admin.playbooks.planning import PlaybookPlan, PlaybookPlanner, refuse_other_context
 from logctl.admin.playbooks.remote_access import machines
@@ -61,6 +61,8 @@ def recorded_values(
     record: PlaybookRecord,
     given: Mapping[str, Any],
     ask: Callable[[PlaybookParameter], str | None] = lambda parameter: None,
+    *,
+    for_rollback: bool = False,
 ) -> dict[str, Any]:
     """Return the parameters of an earlier run. Its secrets are not in the journal, so they are `given` or asked for."""
     secrets = {
@@ -74,6 +76,8 @@ def recorded_values(
             "pass only secret parameters when you resume or roll back a playbook run; the other parameters keep "
             "the values that the run started with",
         )
+    if for_rollback and not has_undo_steps(playbook.steps):
+        return dict(record.parameters)  # changes are undone from the journal, so no expression is evaluated
     values = {parameter.name: record.parameters.get(parameter.name) for parameter in playbook.parameters}
     for name, parameter in secrets.items():
         values[name] = given[name] if name in given else ask(parameter)

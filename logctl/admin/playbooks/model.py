@@ -19,6 +19,7 @@ _RESTARTING: Final = ("restart", "upgrade", "switch-engine", "secure")
 QUERY_FIELDS: Final = {field.name: field for plugin in plugins() for field in plugin.query_fields}
 ROWS: Final = "rows"
 MACHINE: Final = "machine"
+ITEM: Final = "item"
 RETRY_DELAY_S: Final = 5.0
 SECRET: Final = "secret"
 """The type of parameters that are neither shown nor kept."""
@@ -57,12 +58,19 @@ class RowsQuery(Protocol):
 
 class CheckStep(NamedTuple):
     """A condition that must hold: at once, or within `deadline_s`. `otherwise`: what to say when it does not.
-    `query`: both can read its result as `rows`."""
+    `query`: both can read its result as `rows`. `deadline_template`: gives `deadline_s` when the step runs."""
 
     condition: Expression
     deadline_s: float = 0.0
     otherwise: Any = None
     query: RowsQuery | None = None
+    deadline_template: Template | None = None
+
+
+class PauseStep(NamedTuple):
+    """The run waits for a fixed time."""
+
+    duration: Template | str
 
 
 class RemoteStep(NamedTuple):
@@ -91,16 +99,17 @@ class TellStep(NamedTuple):
 
 class LoopStep(NamedTuple):
     """Steps for each broker, topic, partition or machine; `variable` names the current item. `order`: one of
-    `facts.ORDERS`."""
+    `facts.ORDERS`. A loop over a list has the noun ITEM, and `source` is the list or its template."""
 
     noun: str
     variable: str
     order: str
     where: Expression | None
     steps: tuple[PlaybookStep, ...]
+    source: Any = None
 
 
-StepKind = ChangeStep | CheckStep | RemoteStep | ApprovalStep | TellStep | LoopStep
+StepKind = ChangeStep | CheckStep | PauseStep | RemoteStep | ApprovalStep | TellStep | LoopStep
 
 
 class PlaybookStep(NamedTuple):
@@ -147,6 +156,11 @@ def only_reads(steps: tuple[PlaybookStep, ...]) -> bool:
         else not isinstance(step.kind, ChangeStep | RemoteStep)
         for step in steps
     )
+
+
+def has_undo_steps(steps: tuple[PlaybookStep, ...]) -> bool:
+    """Return whether any step, also in a loop, has steps in its `undo`."""
+    return any(step.undo or (isinstance(step.kind, LoopStep) and has_undo_steps(step.kind.steps)) for step in steps)
 
 
 def only_reports(steps: tuple[PlaybookStep, ...]) -> bool:

@@ -26,11 +26,13 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks.expressions import FaultyExpression, shown
 from logctl.admin.playbooks.model import (
     CONTINUE,
+    ITEM,
     MACHINE,
     ApprovalStep,
     ChangeStep,
     CheckStep,
     LoopStep,
+    PauseStep,
     Playbook,
     PlaybookStep,
     RemoteStep,
@@ -45,7 +47,7 @@ from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
 from logctl.admin.playbooks.spelling import playbook_spelling
-from logctl.admin.playbooks.variables import PlaybookVariables, item_name
+from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.patterns import matches
 
@@ -55,6 +57,7 @@ SKIPPED: Final = "skipped"
 LATER: Final = "planned when it is reached"
 REFUSED: Final = "refused"
 CHECKED: Final = "check"
+PAUSED: Final = "pause"
 REMOTE: Final = "remote"
 ASKED: Final = "approval"
 TOLD: Final = "report"
@@ -217,15 +220,16 @@ class PlaybookPlanner:
     ) -> Iterator[PlannedStep]:
         begun = None if self._record is None else self._record.items.get(key)
         items = variables.items(loop, self._session, self._nodes) if begun is None else begun
-        is_fixed = begun is not None or (loop.noun == MACHINE and not variables.reads_cluster(loop.where))
+        reads_cluster = loop.noun not in (MACHINE, ITEM) or variables.reads_cluster([loop.source, loop.where])
+        is_fixed = begun is not None or not reads_cluster
         behind = "" if is_fixed else self._unforeseen or self._projected
         if not items and behind:
             yield self._later(step, key, f"each {loop.noun}", variables, _depends(behind, key))
         elif not items:
             yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"the `for_each` loop selects no {loop.noun}",))
-        for item in items:
+        for prefix, item in keyed_items(key, loop, items):
             inner = variables.inside(loop.variable, item, is_forecast=bool(behind))
-            yield from self._steps(loop.steps, f"{key}.{item_name(loop.noun, item)}.", inner)
+            yield from self._steps(loop.steps, prefix, inner)
 
     def _planned(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         kind = step.kind
@@ -235,7 +239,11 @@ class PlaybookPlanner:
         if step.register:
             variables.unknown.add(step.register)
         if isinstance(kind, CheckStep):
-            return self._check(step, kind, key, title, variables)
+            return self._check(step, variables.with_deadline(kind, self._session), key, title, variables)
+        if isinstance(kind, PauseStep):
+            duration = duration_text(variables.duration_s(kind.duration, self._session) * 1000)
+            self._unforeseen = key
+            return PlannedStep(key, title, PAUSED, (f"playbook step {key} waits for {duration}",))
         if isinstance(kind, RemoteStep):
             return self._remote(kind, key, title, variables)
         if isinstance(kind, ApprovalStep):
@@ -300,7 +308,7 @@ class PlaybookPlanner:
     def _change(
         self, step: PlaybookStep, kind: ChangeStep, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        operation = written_operation(kind.noun, kind.verb, variables.filled(kind.arguments, self._session))
+        operation = written_operation(kind.noun, kind.verb, variables.arguments(kind, self._session))
         operation.check()
         behind = self._unforeseen
         try:
@@ -395,9 +403,9 @@ def _read_by(step: PlaybookStep) -> list[Any]:
     """The values of a step that its plan reads."""
     kind = step.kind
     if isinstance(kind, LoopStep):
-        return [kind.where]
+        return [kind.source, kind.where]
     if isinstance(kind, CheckStep):
-        return [kind.condition, *(kind.query.values if kind.query else ())]
+        return [kind.condition, kind.deadline_template, *(kind.query.values if kind.query else ())]
     return [value for value in kind if not isinstance(value, str)]
 
 

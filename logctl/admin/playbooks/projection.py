@@ -64,7 +64,7 @@ class Projection:
             topics=topics,
             names=tuple(dict.fromkeys((*snapshot.names, *topics))) if snapshot.names else (),
             brokers={node: broker for node, broker in snapshot.brokers.items() if node not in gone},
-            settings={entity: self._settings(entity, seen) for entity, seen in snapshot.settings.items()},
+            settings={entity: self.settings(entity, seen) for entity, seen in snapshot.settings.items()},
             states=states,
         )
 
@@ -85,7 +85,8 @@ class Projection:
                     found[name] = _moved(found[name], number, after)
         return found
 
-    def _settings(self, entity: Entity, seen: tuple[Config, ...]) -> tuple[Config, ...]:
+    def settings(self, entity: Entity, seen: Iterable[Config]) -> tuple[Config, ...]:
+        """Return the settings of a topic, broker or group as they will be."""
         after = (self._after.get(Resource(*entity)) or {}).get("configs", {})
         return tuple(_set(one, after[one.name]) if one.name in after else one for one in seen)
 

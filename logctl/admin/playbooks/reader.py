@@ -30,10 +30,11 @@ from logctl.admin.command_nesting import unnested
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.playbooks.expressions import Expression, Template, expression, names_in, template
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED
-from logctl.admin.playbooks.field_paths import FACT_TYPES, Types, item_type, unknown_fields
+from logctl.admin.playbooks.field_paths import FACT_TYPES, Types, entry_type, item_type, unknown_fields
 from logctl.admin.playbooks.fields import FaultList, PlaybookField, root
 from logctl.admin.playbooks.model import (
     CONTINUE,
+    ITEM,
     QUERY_FIELDS,
     ROLLBACK,
     ROWS,
@@ -43,6 +44,7 @@ from logctl.admin.playbooks.model import (
     ChangeStep,
     CheckStep,
     LoopStep,
+    PauseStep,
     Playbook,
     PlaybookParameter,
     PlaybookStep,
@@ -53,6 +55,7 @@ from logctl.admin.playbooks.model import (
 )
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
+from logctl.admin.playbooks.secret_values import SECRET_PLACES
 from logctl.admin.plugins import load
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SCRIPT_MAX_BYTES
@@ -221,24 +224,36 @@ class _Reader:
         return ChangeStep(noun, change.verb, arguments)
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
+        deadline = _text(fields["deadline"], scope) if "deadline" in fields else None
         query = next((_query(name, fields[name], scope) for name in QUERY_FIELDS if name in fields), None)
         scope = scope if query is None else scope.plus(ROWS)
         otherwise = _text(fields["otherwise"], scope) if "otherwise" in fields else None
-        deadline_s = fields["deadline"].duration_s() if "deadline" in fields else 0.0
-        return CheckStep(_condition(given, scope), deadline_s, otherwise, query)
+        step = CheckStep(_condition(given, scope), otherwise=otherwise, query=query)
+        if isinstance(deadline, Template):
+            return step._replace(deadline_template=deadline)
+        return step if deadline is None else step._replace(deadline_s=fields["deadline"].duration_s())
+
+    def pause(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
+        duration = _text(given, scope)
+        if isinstance(duration, str):
+            given.duration_s()
+        return PauseStep(duration)
 
     def loop(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
-        noun = given.one_of(tuple(ORDERS))
+        noun, source, hint = _loop_source(given, scope)
         variable = _variable(fields["as"]) if "as" in fields else noun
         if variable in scope.names:
             given.refuse(
                 f"playbook variable {variable} is already defined",
                 "set `as: NAME` on the playbook's `for_each` step to give its loop variable another name",
             )
-        inside = scope.plus(variable, item_type(noun))
-        order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))
+        inside = scope.plus(variable, hint)
+        if noun == ITEM and "order" in fields:
+            fields["order"].refuse("a loop over a list keeps the order of the list", "remove `order`")
+        orders = tuple(ORDERS.get(noun, ["as listed"]))
+        order = fields["order"].one_of(orders) if "order" in fields else orders[0]
         where = _condition(fields["where"], inside) if "where" in fields else None
-        return LoopStep(noun, variable, order, where, self._steps(fields["steps"], inside))
+        return LoopStep(noun, variable, order, where, self._steps(fields["steps"], inside), source)
 
     def approval(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         return ApprovalStep(_text(given, scope))
@@ -287,6 +302,7 @@ STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
     "change": StepSyntax(_Reader.change, ("with",)),
     "check": StepSyntax(_Reader.check, (*QUERY_FIELDS, "otherwise")),
     "until": StepSyntax(_Reader.check, ("deadline", *QUERY_FIELDS, "otherwise"), ("deadline",)),
+    "pause": StepSyntax(_Reader.pause),
     "approve": StepSyntax(_Reader.approval),
     "tell": StepSyntax(_Reader.tell),
     "for_each": StepSyntax(_Reader.loop, ("as", "order", "where", "steps"), ("steps",)),
@@ -328,6 +344,22 @@ def _converted(parameter: PlaybookParameter, field: PlaybookField) -> Any:
         return converted(parameter, field.value())
 
 
+def _loop_source(field: PlaybookField, scope: _Scope) -> tuple[str, Any, type | None]:
+    """Return a loop's noun, the list or template that it goes through, and the type of its items."""
+    source = _value(field, scope)
+    match source:
+        case str() if source in ORDERS:
+            return source, None, item_type(source)
+        case Template(pieces=[Expression(text=text)]):
+            return ITEM, source, entry_type(text, scope.types or {})
+    if not isinstance(source, list):
+        field.refuse(
+            f"`for_each` takes a list, or one of {', '.join(ORDERS)}",
+            "write the list as [a, b], or as one expression, such as ${names} or ${groups}",
+        )
+    return ITEM, source, None
+
+
 def arguments_by_name(change: RegisteredChange) -> dict[str, ChangeArgument]:
     """The arguments by their names, and by what the command's help calls them where only one is called so: `topic` for
     TOPIC, `all` for --all, and both `replication_factor` and `replication-factor`."""
@@ -349,7 +381,12 @@ def _argument(change: RegisteredChange, name: str, field: PlaybookField) -> Chan
 
 
 def _argument_value(argument: ChangeArgument, field: PlaybookField, scope: _Scope) -> Any:
-    value = _value(field, scope)
+    with_secrets = scope._replace(secrets=frozenset())
+    if field.node.kind == "mapping":
+        entries = field.table().items()
+        value = {name: _value(entry, with_secrets if argument.hides_entry(name) else scope) for name, entry in entries}
+    else:
+        value = _value(field, with_secrets if argument.about.takes_secret else scope)
     if value is not None and not names_in(value):
         try:
             argument.convert(value)
@@ -375,12 +412,8 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
         if isinstance(piece, Expression):
             _check_names(piece, field, scope)
             for name in sorted(piece.names & scope.secrets):
-                hint = (
-                    "use a playbook's secret variables only in `run` and in conditions; "
-                    "in a `change` step, write env:NAME or file:PATH"
-                )
                 exposed = "the value of this playbook field is shown, and kept in the audit journal"
-                field.refuse(f"variable `{name}` is a secret, and cannot be used here: {exposed}", hint)
+                field.refuse(f"variable `{name}` is a secret, and cannot be used here: {exposed}", SECRET_PLACES)
     return found
 
 
@@ -475,6 +508,8 @@ def _title(kind: StepKind) -> str:
         return kind.condition.text
     if isinstance(kind, LoopStep):
         return f"each {kind.noun}"
+    if isinstance(kind, PauseStep):
+        return "pause"
     if isinstance(kind, RemoteStep):
         return f"{kind.verb} on nodes"
     return "approval" if isinstance(kind, ApprovalStep) else "report"

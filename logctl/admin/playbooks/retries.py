@@ -11,6 +11,7 @@ from logctl.admin.playbooks.model import (
     ChangeStep,
     CheckStep,
     LoopStep,
+    PauseStep,
     RemoteStep,
     StepKind,
     restarts_nodes,
@@ -46,6 +47,8 @@ def _objection(kind: StepKind) -> tuple[str, str] | None:
         )
     if isinstance(kind, LoopStep):
         return "a playbook loop cannot have `retries`", "set `retries` on the playbook steps inside the loop"
+    if isinstance(kind, PauseStep):
+        return "a playbook's `pause` step cannot have retries", "remove `retries` from the playbook step"
     if not isinstance(kind, ChangeStep | RemoteStep):
         message = "retries have no effect on a playbook's `approve` or `tell` step"
         return message, "remove `retries` from the playbook step"

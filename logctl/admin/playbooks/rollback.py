@@ -15,7 +15,7 @@ from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, Playboo
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
 from logctl.admin.playbooks.projection import joined
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
-from logctl.admin.playbooks.variables import PlaybookVariables, item_name
+from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.common.errors import OperationFailed
 
 NO_UNDO: Final = "the playbook defines no undo for this step"
@@ -44,8 +44,7 @@ def steps_to_take_back(
             variables.values[step.register] = record.steps[key].value
     for key, step in reversed(keyed):
         if isinstance(step.kind, LoopStep):
-            for item in reversed(record.items.get(key, [])):
-                name = f"{key}.{item_name(step.kind.noun, item)}."
+            for name, item in reversed([*keyed_items(key, step.kind, record.items.get(key, []))]):
                 inner = variables.inside(step.kind.variable, item)
                 yield from steps_to_take_back(step.kind.steps, record, inner, name)
         elif key in record.steps and _has_done_something(step, record.steps[key]):

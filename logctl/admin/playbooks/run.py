@@ -46,6 +46,7 @@ from logctl.admin.playbooks.model import (
     ChangeStep,
     CheckStep,
     LoopStep,
+    PauseStep,
     Playbook,
     PlaybookStep,
     RemoteStep,
@@ -72,7 +73,7 @@ from logctl.admin.playbooks.runs import (
     taken_up,
 )
 from logctl.admin.playbooks.spelling import playbook_spelling
-from logctl.admin.playbooks.variables import PlaybookVariables, item_name
+from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change
 from logctl.admin.wording import counted
@@ -119,6 +120,13 @@ class PlaybookWaits(NamedTuple):
     left_s: float
 
 
+class PlaybookSees(NamedTuple):
+    """The values that the current step waits for have changed."""
+
+    key: str
+    sentence: str
+
+
 class PlaybookTells(NamedTuple):
     """Text for the operator."""
 
@@ -148,6 +156,7 @@ PlaybookEvent = (
     | PlaybookStepChanged
     | PlaybookProgress
     | PlaybookWaits
+    | PlaybookSees
     | PlaybookTells
     | PlaybookRetries
     | PlaybookWarns
@@ -364,9 +373,9 @@ class PlaybookRun:
         if items is None:
             items = variables.items(loop, self._now(), self._front.nodes)
             self._writes.items(key, items)
-        for item in items:
+        for prefix, item in keyed_items(key, loop, items):
             inner = variables.inside(loop.variable, item)
-            yield from self._steps(loop.steps, f"{key}.{item_name(loop.noun, item)}.", inner)
+            yield from self._steps(loop.steps, prefix, inner)
 
     def _pass_gate(self, step: PlaybookStep, key: str) -> Events:
         """Wait until the checks that the step names find nothing; before the first change that is not waited for."""
@@ -392,7 +401,9 @@ class PlaybookRun:
             with playbook_spelling(kind, self._playbook):
                 return (yield from self._change(kind, key, variables))
         if isinstance(kind, CheckStep):
-            return (yield from self._check(kind, key, variables))
+            return (yield from self._check(variables.with_deadline(kind, self._now()), key, variables))
+        if isinstance(kind, PauseStep):
+            return (yield from self._pause(variables.duration_s(kind.duration, self._now()), key))
         if isinstance(kind, RemoteStep):
             return (yield from self._remote(step, kind, key, variables))
         if isinstance(kind, ApprovalStep):
@@ -414,7 +425,7 @@ class PlaybookRun:
             return {"changed": True}
         run = taken_up(session, earlier[-1], self._front.command) if earlier else None
         if run is None:
-            arguments = variables.filled(kind.arguments, session)
+            arguments = variables.arguments(kind, session)
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
             run = plan_change(session, written_operation(kind.noun, kind.verb, arguments), origin)
         if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
@@ -450,13 +461,21 @@ class PlaybookRun:
             events.close()
         return {"changed": True}
 
+    def _pause(self, duration_s: float, key: str) -> Events:
+        end = self._now(duration_s).deadline
+        while not (end.expired or end.cancelled):
+            yield PlaybookWaits(key, "pausing", end.left_s)
+            end.pause(1.0)
+        if self._session.deadline.cancelled:
+            raise Cancelled("the playbook run was cancelled during a pause")
+
     def _check(self, kind: CheckStep, key: str, variables: PlaybookVariables) -> Events:
         patience = self._now(kind.deadline_s).deadline
-        backoff = Backoff()
+        backoff, last_seen = Backoff(), ""
         while True:
             started_s = patience.elapsed_s
-            holds, seen = self._holds(kind, variables, patience)
-            if holds:
+            obstacle, seen = self._obstacle(kind, variables, patience)
+            if obstacle is None:
                 return True
             if self._session.deadline.cancelled:
                 raise Cancelled("the playbook run was cancelled while it waited for a condition")
@@ -464,27 +483,31 @@ class PlaybookRun:
                 waited = f" after {kind.deadline_s:g} s" if kind.deadline_s else ""
                 otherwise = "" if kind.otherwise is None else shown(seen.filled(kind.otherwise, self._now()))
                 unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
-                raise OperationFailed(otherwise or unmet, kind.condition.where)
+                values = f" (last seen: {obstacle})" if obstacle else ""
+                raise OperationFailed(f"{otherwise or unmet}{values}", kind.condition.where)
+            if obstacle and obstacle != last_seen:
+                yield PlaybookSees(key, f"waiting: {obstacle}")
+            last_seen = obstacle
             yield PlaybookWaits(key, f"waiting for the step's condition `{kind.condition.text}`", patience.left_s)
             if kind.query is not None:
                 patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
             backoff.pause(patience)
 
-    def _holds(
+    def _obstacle(
         self, kind: CheckStep, variables: PlaybookVariables, patience: Deadline
-    ) -> tuple[bool, PlaybookVariables]:
-        """The truth of the condition, and the variables that it has read. A cluster that does not answer for a while is
-        waited for, where there is a deadline."""
+    ) -> tuple[str | None, PlaybookVariables]:
+        """Return what keeps the condition from holding, or None, and the variables that were read. A step with a
+        deadline also waits for a cluster that does not answer."""
         try:
             seen = variables.with_rows(kind, self._now())
-            return seen.truth(kind.condition, self._now()), seen
+            return seen.obstacle(kind, self._now()), seen
         except (Unreachable, DeadlineExceeded):
             if not kind.deadline_s or (kind.query is not None and patience.expired):
                 raise
-            return False, variables
+            return "no complete answer from the cluster", variables
 
     def _remote(self, step: PlaybookStep, kind: RemoteStep, key: str, variables: PlaybookVariables) -> Events:
-        hosts, arguments = variables.filled([kind.hosts, kind.arguments], self._now(), for_command=True)
+        hosts, arguments = variables.filled([kind.hosts, kind.arguments], self._now(), reveals=True)
         work = work_of(kind, hosts, arguments, variables.describe(kind, self._now()))
         assert self._front.nodes is not None, "a front end that runs such steps gives access to nodes"
         self._front.nodes.names(work.hosts)

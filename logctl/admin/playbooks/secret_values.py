@@ -1,18 +1,22 @@
 """Secrets among a playbook's variables: parameters of type `secret`, and output of steps with `hide_output`.
 
-They are `Secret` objects, revealed only while an expression is evaluated. The reader allows them only in conditions and
-in the words of a command, so they cannot reach a title, a message or the plan of a change.
+They are `Secret` objects, revealed only while an expression is evaluated. The reader allows them only in conditions, in
+the words of a command, and in the arguments that a change hides, so they cannot reach a title, a message or a plan.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN, Secret
 
 Result = TypeVar("Result")
+SECRET_PLACES: Final = (
+    "use a playbook's secrets only in conditions, in `run`, as a user's `password`, and as the value of a secret "
+    "setting, such as ssl.key.password"
+)
 
 
 def secrets_in(value: Any) -> Iterator[str]:

@@ -3,21 +3,26 @@ item of a loop, and facts of the cluster, which are fetched anew for each expres
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import json
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
 from logctl.admin.changes.plan_files import secrets_missing
+from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.expressions import Expression, filled, names_in, shown
-from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed
-from logctl.admin.playbooks.model import MACHINE, ROWS, CheckStep, LoopStep, RemoteStep
+from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed, with_configs
+from logctl.admin.playbooks.model import ITEM, MACHINE, ROWS, ChangeStep, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
-from logctl.admin.playbooks.secret_values import evaluate, secrets_in
+from logctl.admin.playbooks.secret_values import SECRET_PLACES, evaluate, secrets_in
+from logctl.admin.playbooks.seen_values import seen_text
 from logctl.admin.playbooks.unreported import known_truth
+from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed
-from logctl.security.secrets import HIDDEN
+from logctl.security.secrets import HIDDEN, Secret
 
 
 class PlaybookVariables:
@@ -46,15 +51,43 @@ class PlaybookVariables:
         """What a value of a step reads that is not known yet."""
         return sorted(names_in(value) & self.unknown)
 
-    def filled(self, value: Any, session: Session, *, for_command: bool = False) -> Any:
-        """The value with its expressions replaced. Only a command may read secrets. Raises OperationFailed."""
+    def filled(self, value: Any, session: Session, *, reveals: bool = False) -> Any:
+        """The value with its expressions replaced. Secrets are refused unless `reveals`. Raises OperationFailed."""
         names = names_in(value)
-        if not for_command and (secret := sorted(name for name in names if any(secrets_in(self.values.get(name))))):
+        if not reveals and (secret := self._secret_names(value)):
             raise OperationFailed(
                 f"the variable {secret[0]} contains a secret, but is used in a playbook field that forbids secrets",
-                "in a playbook, use secrets only in conditions and in `run` commands",
+                SECRET_PLACES,
             )
-        return evaluate(partial(filled, value), names, self._read(names, session))
+        return evaluate(partial(filled, value), names, self._read(value, session))
+
+    def arguments(self, step: ChangeStep, session: Session) -> dict[str, Any]:
+        """Return the arguments of a change. A value that reads a secret is a `Secret` as a whole."""
+        arguments = dict(step.arguments)
+        for field in find(step.noun, step.verb).fields_named(*arguments):
+            value = arguments[field.name]
+            if field.about.takes_secret:
+                arguments[field.name] = self._as_secret(value, session)
+            elif isinstance(value, Mapping):
+                hidden = {name: self._as_secret(value[name], session) for name in value if field.hides_entry(name)}
+                arguments[field.name] = {**value, **hidden}
+        return dict(self.filled(arguments, session))
+
+    def _as_secret(self, value: Any, session: Session) -> Any:
+        return Secret(shown(self.filled(value, session, reveals=True))) if self._secret_names(value) else value
+
+    def _secret_names(self, value: Any) -> list[str]:
+        return sorted(name for name in names_in(value) if any(secrets_in(self.values.get(name))))
+
+    def duration_s(self, duration: Any, session: Session) -> float:
+        """Evaluate the duration of a pause or a deadline. Raises UsageError."""
+        return parse_duration_s(shown(self.filled(duration, session)))
+
+    def with_deadline(self, step: CheckStep, session: Session) -> CheckStep:
+        """Return the step with its deadline in seconds."""
+        if step.deadline_template is None:
+            return step
+        return step._replace(deadline_s=self.duration_s(step.deadline_template, session))
 
     def describe(self, kind: RemoteStep, session: Session) -> str:
         """The arguments of a remote step for the operator, without the words that read a secret."""
@@ -64,7 +97,15 @@ class PlaybookVariables:
 
     def truth(self, condition: Expression, session: Session) -> bool:
         """Raises OperationFailed."""
-        return evaluate(partial(known_truth, condition), condition.names, self._read(condition.names, session))
+        return evaluate(partial(known_truth, condition), condition.names, self._read(condition, session))
+
+    def obstacle(self, step: CheckStep, session: Session) -> str | None:
+        """Return None if the step's condition holds, and otherwise the facts that a wait sees, if any."""
+        condition, values = step.condition, self._read(step.condition, session)
+        if evaluate(partial(known_truth, condition), condition.names, values):
+            return None
+        facts = [name for name in condition.names if name not in self.values or (name == ROWS and step.query)]
+        return seen_text(condition, values, values.keys() & facts) if step.deadline_s else ""
 
     def with_rows(self, kind: CheckStep, session: Session) -> PlaybookVariables:
         """The variables of a check, with the present result of its query if it has one."""
@@ -77,18 +118,25 @@ class PlaybookVariables:
     def items(self, loop: LoopStep, session: Session, nodes: NodeAccess | None) -> list[Any]:
         """What the loop goes through now, in its order."""
         found: list[Any]
-        if loop.noun == MACHINE:
+        if loop.noun == ITEM:
+            values = self._read(loop.source, session, needs_configs=_names_configs(loop))
+            found = _list_items(PlaybookVariables(values).filled(loop.source, session))
+        elif loop.noun == MACHINE:
             assert nodes is not None, "a front end that runs such loops gives access to nodes"
             found = machines_of(nodes.machines(), loop.order, session)
         else:
             found = observed(session, [f"{loop.noun}s"], self._projection)[f"{loop.noun}s"]
+            if loop.noun == "topic" and _names_configs(loop):
+                found = with_configs(session, found, self._projection)
         if (where := loop.where) is not None:
-            outer = self._read(where.names - {loop.variable}, session)
+            outer = self.inside(loop.variable, None)._read(where, session)
             holds = partial(known_truth, where)
             found = [one for one in found if evaluate(holds, where.names, {**outer, loop.variable: one})]
-        return sorted(found, key=ORDERS[loop.noun][loop.order])
+        return found if loop.noun == ITEM else sorted(found, key=ORDERS[loop.noun][loop.order])
 
-    def _read(self, names: frozenset[str], session: Session) -> dict[str, Any]:
+    def _read(self, value: Any, session: Session, *, needs_configs: bool = False) -> dict[str, Any]:
+        """Return the variables, with the present facts that a value of a step reads."""
+        names = names_in(value)
         if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
             hint = "start a new run with `logctl playbook run`"
             raise OperationFailed(
@@ -97,11 +145,43 @@ class PlaybookVariables:
                 hint,
             )
         facts = [name for name in names if name in FACTS and name not in self.values]
-        return {**self.values, **(observed(session, facts, self._projection) if facts else {})}
+        seen = observed(session, facts, self._projection) if facts else {}
+        if "topics" in seen and (needs_configs or _names_configs(value)):
+            seen["topics"] = with_configs(session, seen["topics"], self._projection)
+        return {**self.values, **seen}
 
 
-def item_name(noun: str, item: Mapping[str, Any]) -> str:
-    """How an item of a loop is called: 'broker=2', 'partition=orders:3'."""
+def _names_configs(value: Any) -> bool:
+    """Return whether any expression in a step, or in a part of a step, may read the settings of topics."""
+    if isinstance(value, Expression):
+        return "configs" in value.text
+    if isinstance(value, Mapping):
+        return any(map(_names_configs, value.values()))
+    return isinstance(value, list | tuple) and any(map(_names_configs, value))
+
+
+def _list_items(value: Any) -> list[Any]:
+    """Return a loop's list as the journal keeps it, so that a resumed run has equal items. Raises OperationFailed."""
+    if not isinstance(value, list):
+        raise OperationFailed(
+            f"`for_each` needs a list, but its expression gives {'null' if value is None else repr(shown(value))}",
+            "give the parameter `type: list`, and `default: []` if the parameter is optional",
+        )
+    return list(json.loads(json.dumps(value, default=str)))
+
+
+def keyed_items(key: str, loop: LoopStep, items: Sequence[Any]) -> Iterator[tuple[str, Any]]:
+    """Yield each item with the prefix of its steps' keys, such as '3.broker=2.'. Repeated names are numbered."""
+    counts: Counter[str] = Counter()
+    for position, item in enumerate(items, 1):
+        name = _item_name(loop.noun, item, position)
+        counts[name] += 1
+        yield f"{key}.{loop.noun}={name}{f'#{counts[name]}' if counts[name] > 1 else ''}.", item
+
+
+def _item_name(noun: str, item: Any, position: int) -> str:
     if noun == "partition":
-        return f"{noun}={item['topic']}:{item['number']}"
-    return f"{noun}={item['id' if noun == 'broker' else 'name']}"
+        return f"{item['topic']}:{item['number']}"
+    if isinstance(item, Mapping):
+        return shown(next((item[field] for field in ("name", "group", "id") if field in item), position))
+    return shown(item)

@@ -10,6 +10,7 @@ from logctl.admin.listings import shell_words
 from logctl.client.admin.storage import describe_tiered_storage
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference
+from logctl.security.secrets import Secret
 from logctl.tier import names
 from logctl.tier.location import open_store, url_of
 from logctl.tier.store_url import parse_url
@@ -23,8 +24,8 @@ _SCHEMES: Final = {"s3": "s3", "gcs": "gs", "azure": "az"}
 _NAME_STORE: Final = "name the remote store with --tier URL"
 
 
-def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
-    """`settings` come from a command line and go into the journal, so they name only the sources of secrets. Raises
+def open_named_store(url: str, settings: Mapping[str, str | Secret]) -> ObjectStore:
+    """Open the store. Texts in `settings` go into the journal, so they may name only the sources of secrets. Raises
     UsageError."""
     url = url_of(url)
     scheme, _, path, _ = parse_url(url)
@@ -34,9 +35,9 @@ def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
             raise UsageError(message, f"use {', '.join(_SETTINGS)}")
         if scheme == "file" or _SCHEMES.get(name.split(".")[3], scheme) != scheme:
             raise UsageError(f"--tier-config: {name} has no effect on a {scheme}:// store", f"leave out {name}")
-        if name == names.INSTANCE_METADATA and value.lower() not in ("true", "false"):
+        if name == names.INSTANCE_METADATA and str(value).lower() not in ("true", "false"):
             raise UsageError(f"--tier-config: {name} must be true or false")
-        if name in names.SECRET_SETTINGS and (not is_reference(value) or value == "prompt:"):
+        if name in names.SECRET_SETTINGS and isinstance(value, str) and (not is_reference(value) or value == "prompt:"):
             raise UsageError(
                 f"--tier-config: {name} must say where to read the secret: a variable, file or keyring entry",
                 "write the secret's source as env:NAME, file:PATH or keyring:SERVICE/USER",
@@ -44,7 +45,8 @@ def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
     if scheme == "file" and not os.path.isdir(path):
         hint = "mount the remote store's volume, or name its folder on this machine with --tier"
         raise UsageError(f"the remote store {path} is not a folder on this machine", hint)
-    return open_store(url, settings)
+    texts = {name: value.reveal() if isinstance(value, Secret) else value for name, value in settings.items()}
+    return open_store(url, texts)
 
 
 def reported_url(session: Session) -> str:

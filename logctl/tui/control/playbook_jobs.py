@@ -22,6 +22,7 @@ from logctl.admin.playbooks.run import (
     PlaybookRetries,
     PlaybookRollsBack,
     PlaybookRun,
+    PlaybookSees,
     PlaybookStepChanged,
     PlaybookTells,
     PlaybookWaits,
@@ -85,7 +86,7 @@ class PlaybookJobRun(ChecklistRun):
             return event.text
         if isinstance(event, RemoteOutput):
             return "\n".join(event.labelled_lines())
-        if isinstance(event, PlaybookRetries | PlaybookWarns):
+        if isinstance(event, PlaybookRetries | PlaybookSees | PlaybookWarns):
             return f"step {event.key}: {event.sentence}"
         if isinstance(event, PlaybookRollsBack):
             return "a playbook step has failed: the earlier steps are being undone"

@@ -183,6 +183,12 @@ def apply(
     return ApplyConnectorFiles(files, name)
 
 
+def _is_secret_setting(name: str) -> bool:
+    from logctl.services.connect.model.masking import DEFAULT_RULES
+
+    return DEFAULT_RULES.is_secret(name)
+
+
 @change(
     actions="connector.update",
     risk=Risk.DISRUPTIVE,
@@ -190,7 +196,10 @@ def apply(
 )
 def set_(
     connector: Name,
-    settings: Annotated[Mapping[str, str], Argument("The connector settings to add or change.", "NAME=VALUE")] = _EMPTY,
+    settings: Annotated[
+        Mapping[str, str],
+        Argument("The connector settings to add or change.", "NAME=VALUE", is_secret_name=_is_secret_setting),
+    ] = _EMPTY,
     *,
     unset: Annotated[tuple[str, ...], Argument("Remove this setting from the connector.", "NAME")] = (),
     pattern: Annotated[
