@@ -165,6 +165,7 @@ def list_command(_: None) -> View:
     from logctl.admin.contexts.contexts import load
 
     contexts = load()
+    _note_selected(contexts)
     return LISTED.view([context_item(context, contexts) for context in contexts.contexts.values()])
 
 
@@ -181,6 +182,8 @@ def show_command(_: None, name: MaybeName = None) -> View:
     from logctl.admin.contexts.properties import shown
 
     contexts = load()
+    if not name:
+        _note_selected(contexts)
     context = contexts.named(_name_or_current(name, contexts))
     properties = {key: shown(key, value) for key, value in context.properties.items()}
     more = {"command_config": command_config_of(context), "properties": properties, "nodes": list(context.nodes)}
@@ -188,6 +191,15 @@ def show_command(_: None, name: MaybeName = None) -> View:
     view = SHOWN.view([{**context_item(context, contexts), **more, "node_fields": nodes}])
     lines = [line for node, fields in nodes.items() for line in _node_lines(node, fields)]
     return view._replace(footnotes=[f"route: {context.route_options}", *lines] if context.route_options else lines)
+
+
+def _note_selected(contexts: Contexts) -> None:
+    """Print a note if the environment selects another context than the current context."""
+    from logctl.admin.contexts.target import CONTEXT_VARIABLE, chosen_target
+
+    if (selected := chosen_target().context) not in (None, contexts.current):
+        instead = f", not the current context {contexts.current}" if contexts.current else ""
+        output.note(f"{CONTEXT_VARIABLE} is set: commands in this shell use context {selected}{instead}")
 
 
 def _node_lines(node: str, fields: dict[str, Any]) -> list[str]:

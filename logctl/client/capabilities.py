@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from logctl.wire.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 
 _PATIENCE_S: Final = 5.0
+_LAST_KEY_BEFORE_KRAFT: Final = 51
 
 
 class Capability(NamedTuple):
@@ -211,8 +212,11 @@ def lacking(api: str) -> NotOffered:
     if key >= OWN_KEYS:
         return NotOffered(f"this cluster does not offer {api} (API key {key}); only logctl nodes offer it")
     since = CAPABILITIES[api].since
+    origin = f"was added in Apache Kafka {since}"
+    if key <= _LAST_KEY_BEFORE_KRAFT and since >= "3":
+        origin = f"Apache Kafka offers (in KRaft mode since {since})"
     return NotOffered(
-        f"this cluster does not offer {api} (API key {key}), which was added in Apache Kafka {since}",
+        f"this cluster does not offer {api} (API key {key}), which {origin}",
         "run `logctl cluster capabilities` to list the supported APIs",
     )
 

@@ -227,6 +227,8 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         return f"read the node's log with `logctl node logs {node_id}`, then run `logctl node start {node_id}`"
     if node_id in evidence.view.brokers:
         return f"check that the broker runs, and that {evidence.view.brokers[node_id].address} is reachable"
+    if evidence.view.refused_commands:
+        return "if a vendor hosts the cluster, check its status page or ask its support; otherwise start the broker"
     return f"start the node on its machine, or remove it permanently with `logctl node decommission {node_id} --drain`"
 
 

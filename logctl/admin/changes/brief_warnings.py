@@ -11,6 +11,16 @@ from logctl.admin.wording import listed
 
 _PARTITION: Final = re.compile(r"(?<=partition )[\w.-]+:\d+")
 _NUMBER: Final = re.compile(r"(?<= )-?\d+\b")
+_NAMES_SHOWN: Final = 20
+_PLURALS: Final = {
+    "still-committing": (
+        "group",
+        "groups {names} have no members, but clients have kept committing: their next commits overwrite this change, "
+        "so stop those clients first",
+    ),
+    "topic-written": ("topic", "topics {names} were written recently; {effect}"),
+}
+"""By kind of consequence: the field with the resource's name, and the message for several resources."""
 
 
 def unstated_warnings(warnings: Iterable[str], consequences: Collection[Consequence]) -> list[str]:
@@ -21,15 +31,34 @@ def unstated_warnings(warnings: Iterable[str], consequences: Collection[Conseque
 
 
 def merged_by_partition(warnings: Iterable[str]) -> list[str]:
-    """Merge the warnings that differ only in their partition and figures: the first stays, and names the partitions of
-    the others."""
-    similar: dict[str, dict[str, str]] = {}
+    """Merge the warnings that differ only in their partition and figures. The first stays, names the partitions of the
+    others, and says whether its figures are true of those too."""
+    similar: dict[str, list[tuple[str, str]]] = {}
     for text in warnings:
         partition = _PARTITION.search(text)
         wording = _NUMBER.sub("", _PARTITION.sub("", text, count=1)) if partition else text
-        similar.setdefault(wording, {}).setdefault(partition[0] if partition else "", text)
+        similar.setdefault(wording, []).append((partition[0] if partition else "", text))
     merged = []
-    for by_partition in similar.values():
-        first, *others = by_partition
-        merged.append(by_partition[first] + (f"; likewise for {listed(others)}" if others else ""))
+    for (first, text), *rest in similar.values():
+        equal = {name: None for name, other in rest if other.replace(name, first, 1) == text and name != first}
+        different = {name: None for name, other in rest if other.replace(name, first, 1) != text}
+        clauses = [f"likewise for {listed(equal)}"] if equal else []
+        clauses += [f"with other numbers also for {listed(different)}"] if different else []
+        merged.append("; ".join((text, *clauses)))
+    return merged
+
+
+def merged_by_kind(consequences: Iterable[Consequence]) -> list[Consequence]:
+    """Replace the warnings that repeat for each group or topic with one warning that names those resources."""
+    similar: dict[object, list[Consequence]] = {}
+    for index, entry in enumerate(consequences):
+        similar.setdefault((entry.kind, entry.label) if entry.kind in _PLURALS else index, []).append(entry)
+    merged = []
+    for entries in similar.values():
+        first = entries[0]
+        if len(entries) > 1:
+            field, plural = _PLURALS[first.kind]
+            names = listed((entry.fields[field] for entry in entries), _NAMES_SHOWN)
+            first = first._replace(message=plural.format(names=names, effect=first.message.partition("; ")[2]))
+        merged.append(first)
     return merged

@@ -3,7 +3,7 @@ partitions 3, replication factor 1')."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,7 +12,7 @@ from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.listings.cells import place_cell
 from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.local.node_engines import ENGINE_NAMES
 
 _FEW: Final = 6
@@ -138,12 +138,29 @@ def _setting(name: str, value: object) -> str:
 
 
 def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
-    """Format the first few offsets or quota limits of a change: ['orders:0=5', 'no producer_byte_rate']."""
+    """Format the offsets or quota limits of a change: ['orders:0=5', 'no producer_byte_rate']. Many offsets are
+    summed up, because the first few would seem to stand for all."""
     pairs = {place_cell(name): offset for name, offset in after.get("offsets", {}).items()}
+    if len(pairs) > _FEW:
+        return _offset_ranges(after["offsets"])
     for key, value in after.get("limits", {}).items():
         pairs[key] = f"{value} ({rate_text(value)})" if value and key.endswith("byte_rate") else value
-    texts = [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
-    return texts[:_FEW] + ([f"and {len(texts) - _FEW} more"] if len(texts) > _FEW else [])
+    return [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
+
+
+def _offset_ranges(offsets: Mapping[str, int | None]) -> list[str]:
+    """Return ['offsets 0 to 131 in 15 partitions of orders, refunds'], and the same for deleted offsets."""
+
+    def partitions(names: Collection[str]) -> str:
+        return f"{counted(len(names), 'partition')} of {listed(sorted({name.rpartition('-')[0] for name in names}))}"
+
+    texts = []
+    if kept := {name: offset for name, offset in offsets.items() if offset is not None}:
+        low, high = min(kept.values()), max(kept.values())
+        texts.append(f"{f'offset {low}' if low == high else f'offsets {low} to {high}'} in {partitions(kept)}")
+    if deleted := offsets.keys() - kept.keys():
+        texts.append(f"no offset in {partitions(deleted)}")
+    return texts
 
 
 def progress_text(event: Progressed) -> str:

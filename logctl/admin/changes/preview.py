@@ -11,7 +11,7 @@ from enum import Enum, auto
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.brief_warnings import merged_by_partition, unstated_warnings
+from logctl.admin.changes.brief_warnings import merged_by_kind, merged_by_partition, unstated_warnings
 from logctl.admin.changes.consequence import Consequence, Severity
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.preview_tables import PreviewTable, deleted_groups, step_tables, tables_of
@@ -129,6 +129,9 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
             steps=(plan.steps[0]._replace(sentence=f"delete {len(plan.steps)} groups"),),
             consequences=tuple(entry for entry in plan.consequences or () if entry.kind not in _IN_GROUP_TABLE),
         )
+    if not verbose and _only_deletes_described_topics(plan):
+        sentence = f"delete these {len(plan.steps)} topics and every record in them"
+        plan = plan._replace(steps=(plan.steps[0]._replace(sentence=sentence),))
     tabled = {change.resource for table in tables for change in table.covers}
     notes = [*map(PreviewLine, note_sentences(plan))]
     unlisted = {change.resource: change for change in changes if not verbose and change.resource not in tabled}
@@ -146,6 +149,11 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
         _difference_lines(changes) if verbose else [],
         partial(_shown_table, tables[0], more) if len(tables) == 1 and not tables[0].keeps_rows else None,
     )
+
+
+def _only_deletes_described_topics(plan: Plan) -> bool:
+    """Return whether the plan has several steps, each of which deletes a topic that a consequence names."""
+    return 1 < len(plan.steps) == sum(entry.kind == "topic-deleted" for entry in plan.consequences or ())
 
 
 def note_sentences(plan: Plan) -> list[str]:
@@ -177,7 +185,7 @@ def consequence_lines(
     unstated = unstated_warnings(warnings, entries.values())
     others = [Consequence("", Severity.WARNING, text) for text in (merged_by_partition(unstated) if more else unstated)]
     groups: dict[tuple[int, str], list[Consequence]] = {}
-    for entry in (*entries.values(), *others):
+    for entry in (*(merged_by_kind(entries.values()) if more else entries.values()), *others):
         rank = 1 if entry.label else 0 if entry.severity is Severity.WARNING else 2
         groups.setdefault((rank, entry.label), []).append(entry)
     label_cells = max((len(label) for _, label in groups), default=0) + 2
@@ -198,7 +206,7 @@ def consequence_lines(
 def warning_sentences(plan: Plan) -> list[str]:
     """Return the warnings of a plan that is carried out without a preview, each with its advice."""
     entries = [entry for entry in plan.consequences or () if entry.severity is Severity.WARNING]
-    sentences = list(dict.fromkeys(entry.sentence for entry in entries))
+    sentences = list(dict.fromkeys(entry.sentence for entry in merged_by_kind(entries)))
     if len(sentences) > _SHOWN + 1:
         sentences[_SHOWN:] = [f"and {len(sentences) - _SHOWN:,} more warnings; {SHELL_HINT}"]
     return [*sentences, *merged_by_partition(unstated_warnings(plan.warnings, entries))]

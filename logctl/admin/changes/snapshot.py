@@ -16,6 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
+from logctl.client.description import Trait, description_of
 from logctl.client.link import NotOffered
 from logctl.client.names import is_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, PartitionReassignment, refusal
@@ -275,7 +276,7 @@ def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline)
     settings = _settings_of(cluster, there, ahead, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
     seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, types=types)
-    seen = seen._replace(offers_reassignment=cluster.offers("AlterPartitionReassignments"))
+    seen = seen._replace(offers_reassignment=not description_of(cluster, deadline).fact(Trait.REASSIGNMENT).obstacle)
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 

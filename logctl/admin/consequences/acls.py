@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Final
 
@@ -285,9 +286,20 @@ def _own_losses(
         )
         is_certain = (None, ANYWHERE, ()) in conditions
         ordered = [*locking, *(loss for loss in losses if loss not in locking)]
-        access = listed((f"{_operations_text(loss)} on {_resources_text([loss], None)}" for loss in ordered), 2)
+        access = _lost_access_text(ordered)
         message = f"you ({operator}) {'lose' if is_certain else 'may lose'} {access}"
         yield warning("own-access-lost", message, advice, principal=operator, locks_out=bool(locking))
+
+
+def _lost_access_text(losses: Sequence[AccessChange]) -> str:
+    """Return 'all operations on topic a; read on group b', with each resource once."""
+    by_resource: dict[str, AccessChange] = {}
+    for loss in losses:
+        resource = _resources_text([loss], None)
+        bits = loss.outcome.bits | by_resource.get(resource, loss).outcome.bits
+        by_resource[resource] = replace(loss, outcome=loss.outcome._replace(bits=bits))
+    texts = [f"{_operations_text(loss)} on {resource}" for resource, loss in by_resource.items()]
+    return "; ".join(texts[:2]) + (f"; and access to {counted(len(texts) - 2, 'more resource')}" if texts[2:] else "")
 
 
 # -- names that match nothing ------------------------------------------------------------------------------------------

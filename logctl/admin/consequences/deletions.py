@@ -27,6 +27,7 @@ from logctl.common.errors import LogctlError
 
 _TOPICS_SHOWN: Final = 20
 _READERS_SHOWN: Final = 5
+_READERS_SHOWN_MIN: Final = 2
 _COMMITS_TIMEOUT_S: Final = 2.0
 _RECENT_COMMIT_MS: Final = 300_000
 _WRITER_EFFECTS: Final = {
@@ -50,8 +51,11 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
     sizes, spans = _sizes(session, shown), _held(session, shown)
     commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
+    readers_shown = max(_READERS_SHOWN_MIN, _READERS_SHOWN // len(shown))
     for topic in shown:
-        yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions, commits_ms, owners.get(topic))
+        yield _deleted_topic(
+            topic, *sizes[topic], spans.get(topic), positions, commits_ms, owners.get(topic), readers_shown
+        )
     if rest:
         read = [topic for topic in rest if positions.members_by_group(topic)]
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
@@ -105,6 +109,7 @@ def _deleted_topic(
     positions: GroupPositions,
     commits_ms: Mapping[tuple[str, str], int],
     owner: ApplicationTopic | None,
+    readers_shown: int,
 ) -> Consequence:
     records = None if spans is None else sum(end - first for first, end in spans.values())
     unread = positions.unread(spans or {}).by_group
@@ -116,7 +121,7 @@ def _deleted_topic(
     ]
     read_by = "no consumer group visible to you reads it"
     if readers:
-        read_by = f"read by {listed(readers, _READERS_SHOWN)}"
+        read_by = f"read by {listed(readers, readers_shown)}"
     elif positions.doubt:
         read_by = f"the groups that read it are unknown ({positions.doubt})"
     if owner is not None:

@@ -8,6 +8,7 @@ On a cluster that may place groups otherwise than Apache Kafka, every partition 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -42,6 +43,15 @@ class LoggedCommit(NamedTuple):
     offset: int
 
 
+class OffsetReset(NamedTuple):
+    """A commit that logctl made for an operator."""
+
+    group: str
+    topic: str
+    partition: int
+    offset: int
+
+
 class RecentCommits(NamedTuple):
     """What the newest records of the topic show of a group. Where they lack an event, its time is that from which the
     topic was read."""
@@ -61,8 +71,11 @@ class RecentCommits(NamedTuple):
         return max(self.changed_ms, self.moved_ms.get(place, 0))
 
 
-def recent_commits(cluster: Cluster, groups: Collection[str], deadline: Deadline) -> dict[str, RecentCommits]:
-    """Return the commits of the last half hour. A group whose partition cannot be read is left out."""
+def recent_commits(
+    cluster: Cluster, groups: Collection[str], deadline: Deadline, resets: Collection[OffsetReset] = ()
+) -> dict[str, RecentCommits]:
+    """Return the commits of the last half hour. A group whose partition cannot be read is left out, and so is
+    one commit for each of the `resets`."""
     since_ms = now_ms() - _RECENT_MS
     by_group: dict[str, RecentCommits] = {}
     with suppress(LogctlError):
@@ -76,15 +89,18 @@ def recent_commits(cluster: Cluster, groups: Collection[str], deadline: Deadline
             from_ms = since_ms
             if spans[at].offset > begins[at]:
                 from_ms = sample.records[0].timestamp if sample.records else now_ms()
-            for group, commits in _commits_in(sample.records, by_number[at[1]] & searched, from_ms).items():
+            for group, commits in _commits_in(sample.records, by_number[at[1]] & searched, from_ms, resets).items():
                 candidates = commits, by_group.get(group, commits)
                 by_group[group] = max(candidates, key=lambda entry: (entry.is_recent, entry.silent_since_ms))
     return by_group
 
 
-def _commits_in(records: Iterable[Record], groups: Collection[str], from_ms: int) -> dict[str, RecentCommits]:
+def _commits_in(
+    records: Iterable[Record], groups: Collection[str], from_ms: int, resets: Collection[OffsetReset] = ()
+) -> dict[str, RecentCommits]:
     commits: dict[str, dict[TopicPartition, list[LoggedCommit]]] = {group: {} for group in groups}
     changed_ms: dict[str, int] = {}
+    unmatched = Counter(resets)
     for record in records:
         key = bytes(record.key or b"")
         if (group := _group_of(key)) not in commits:
@@ -95,7 +111,10 @@ def _commits_in(records: Iterable[Record], groups: Collection[str], from_ms: int
             with suppress(MalformedMessage):
                 decoded = OffsetCommitKey.decode(memoryview(key), 0, 2)[0]
                 commit = LoggedCommit(record.timestamp, int.from_bytes(record.value[2:10]))  # in every version
-                commits[group].setdefault((decoded.topic, decoded.partition), []).append(commit)
+                if unmatched[reset := OffsetReset(group, decoded.topic, decoded.partition, commit.offset)]:
+                    unmatched[reset] -= 1
+                else:
+                    commits[group].setdefault((decoded.topic, decoded.partition), []).append(commit)
     return {group: summary_of(commits[group], changed_ms.get(group), from_ms) for group in groups}
 
 

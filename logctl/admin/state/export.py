@@ -61,7 +61,9 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
     found: dict[str, Any] = {}
     left_out: list[str] = []
     failures: dict[str, LogctlError] = {}
+    is_incomplete: dict[str, bool] = {}
     for kind in _READERS:
+        earlier = dict(failures)
         if scope.of(kind) is None:
             continue
         try:
@@ -75,13 +77,19 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
             if not as_far_as_offered or not _lacking(error):
                 raise
             left_out.append(f"{kind} are not exported: {error.message}")
+        is_incomplete[kind] = failures != earlier
     for section in (section for name, section in SECTIONS.items() if scope.of(name) is not None):
+        earlier = dict(failures)
         found |= _of_service(session, section, scope, Exported({}, left_out, failures), as_far_as_offered)
+        is_incomplete[section.name] = failures != earlier
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
     if as_far_as_offered:
         left_out += _settings_left_out(session)
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}
+    for kind in [kind for kind in scopes if is_incomplete.get(kind)]:
+        del scopes[kind]
+        left_out.append(f"the file has no scope for {kind}, so that --delete spares the {kind} that were not exported")
     return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures)
 
 

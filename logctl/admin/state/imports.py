@@ -13,6 +13,8 @@ from logctl.admin.state.files import SECTIONS, Declared, DeclaredTopic, load_sta
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
+from logctl.client.capabilities import need
+from logctl.client.link import NotOffered
 from logctl.common.errors import UsageError
 
 
@@ -63,6 +65,7 @@ class ApplyFiles(NamedTuple):
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
         declared = load_state(self.paths, deletes=self.delete)
+        _require_apis(session, declared)
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
         used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
@@ -75,10 +78,26 @@ class ApplyFiles(NamedTuple):
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
 
 
+def _require_apis(session: Session, declared: Declared) -> None:
+    """Raise NotOffered, naming the part of the files to remove, if the cluster lacks a kind that they use."""
+    session.deadline.renew()  # stdin may have taken long
+    for kind, api in (
+        ("acls", "DescribeAcls"),
+        ("quotas", "DescribeClientQuotas"),
+        ("users", "DescribeUserScramCredentials"),
+    ):
+        parts = [f"`{kind}`"] * bool(declared.of(kind)) + [f"`scope.{kind}`"] * declared.scoped(kind)
+        try:
+            if parts:
+                need(session.cluster, api, session.deadline)
+        except NotOffered as error:
+            error.hint = f"remove {' and '.join(parts)} from the state files for this cluster"
+            raise
+
+
 def _undeclared_service_topics(session: Session, declared: Declared) -> dict[str, ServiceTopic]:
     if not declared.scoped("topics"):
         return {}
-    session.deadline.renew()  # stdin may have taken long
     names = {item.wanted.name for item in declared.items if isinstance(item.wanted, DeclaredTopic)}
     topics = {topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not topic.is_internal}
     undeclared = [topic for topic in topics - names if declared.claimants("topics", topic)]

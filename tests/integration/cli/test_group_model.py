@@ -84,6 +84,14 @@ def test_a_job_that_commits_without_joining_is_not_stopped_and_would_overwrite_a
     lag(logctl, topic, "--fail-on", "stopped", "--patience", "200ms", code=1)
 
 
+def test_own_resets_are_not_taken_for_a_committing_client(logctl, topic):
+    logctl("record", "produce", topic, stdin=lines(range(5)))
+    for offset in "123":
+        assert logctl("group", "reset", topic, "--topic", topic, "--to-offset", offset, "-y").code == 0
+    deleted = logctl("group", "delete", topic, "-y")
+    assert (deleted.code, "kept committing" in deleted.err) == (0, False)
+
+
 def test_a_filter_by_age_has_no_limit_and_names_an_unknown_age(logctl, bootstrap, topic, monkeypatch):
     monkeypatch.setattr("logctl.admin.groups.lag.monitor.TIME_LAG_PARTITIONS_MAX", 0)
     write_old_records(bootstrap, topic, "a", DAY_MS)

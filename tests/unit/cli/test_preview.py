@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.consequence import note, warning
+from logctl.admin.changes.events import Verified
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import history_text, preview, verdict_of, warning_sentences
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.configs.losses import retention_warnings
@@ -144,10 +146,40 @@ def test_each_deleted_group_is_named_once() -> None:
 
 def test_text_merges_repeated_warnings_and_json_keeps_them() -> None:
     general = retention_warnings("a", ["retention.ms"])
-    warnings = (*general, *(f"partition a:{n} ends at {n * 7}" for n in range(3)), "broker 1 stops", "broker 2 stops")
+    warnings = (
+        *general,
+        *(f"partition a:{n} ends at {n // 2 * 7}" for n in range(3)),
+        "broker 1 stops",
+        "broker 2 stops",
+    )
     estimate = warning("records-deleted", "a loses 5 records")._replace(replaces=general)
     plan = Plan("do it", steps=(step(),), warnings=warnings, consequences=(estimate,))
-    brief = [estimate.message, "partition a:0 ends at 0; likewise for a:1, a:2", *warnings[-2:]]
+    brief = [
+        estimate.message,
+        "partition a:0 ends at 0; likewise for a:1; with other numbers also for a:2",
+        *warnings[-2:],
+    ]
     assert warning_sentences(plan) == [line.text for line in preview(plan).consequences] == brief
-    assert "partition a:2 ends at 14" in plan_text(plan, verbose=True)
+    assert "partition a:2 ends at 7" in plan_text(plan, verbose=True)
     assert plan.document_warnings() == list(warnings)
+
+
+def test_the_result_of_a_wide_reset_is_true_of_all_partitions() -> None:
+    offsets = {f"wide-{number}": 0 for number in range(12)} | {"a-b-0": 131, "old-0": None}
+    assert outcome(Verified(moved(BILLING, {}, offsets), {})) == (
+        "changed group billing: offsets 0 to 131 in 13 partitions of a-b, wide, no offset in 1 partition of old"
+    )
+
+
+def test_a_deletion_of_several_resources_repeats_neither_steps_nor_warnings() -> None:
+    consequences = (
+        *(note("topic-deleted", f"topic {name} holds 0 B") for name in "ab"),
+        *(warning("topic-written", f"{name} was written; a producer fails", topic=name) for name in "ab"),
+        *(warning("still-committing", name, group=name) for name in "gh"),
+    )
+    plan = Plan("delete 2 topics", steps=(step("delete a"), step("delete b")), consequences=consequences)
+    written, committing = warning_sentences(plan)
+    assert written == "topics a, b were written recently; a producer fails"
+    assert committing.startswith("groups g, h have no members")
+    assert len(preview(plan).consequences) == 4
+    assert [line.text for line in preview(plan).steps] == ["delete these 2 topics and every record in them"]

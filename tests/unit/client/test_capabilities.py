@@ -7,7 +7,7 @@ import re
 import pytest
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.client.capabilities import CAPABILITIES, compared, need, offers
+from logctl.client.capabilities import CAPABILITIES, compared, lacking, need, offers
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
@@ -83,3 +83,7 @@ def test_versions_are_compared_broker_by_broker() -> None:
     assert (found[3].name, found[3].common, found[3].used, found[3].differs) == ("Metadata", (1, 9), 9, True)
     assert (found[43].common, found[43].used, found[43].ranges[2]) == ((None, None), None, (None, None))
     assert found[999].name == "(API key 999, unknown to logctl)"
+
+
+def test_an_api_older_than_kraft_is_not_called_new():
+    assert lacking("DescribeAcls").message.endswith("which Apache Kafka offers (in KRaft mode since 3.2)")

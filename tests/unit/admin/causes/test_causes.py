@@ -44,6 +44,11 @@ def test_a_sound_cluster_has_no_cause():
 # -- brokers and the quorum --------------------------------------------------------------------------------------------
 
 
+def test_a_hosted_broker_is_not_to_be_started_on_its_machine():
+    [cause] = causes(WITHOUT_2._replace(refused_commands=("node decommission",)))
+    assert "its status page" in cause["hint"]
+
+
 def test_a_dead_broker_is_one_cause_with_its_effects():
     [cause] = causes(WITHOUT_2._replace(unseen={"listeners": Unreachable("mute")}), local={2: DEAD})
     assert (cause["title"], cause["severity"], cause["since_ms"]) == ("Broker 2 is down (2 of 3 up)", "warning", 77)
