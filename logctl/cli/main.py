@@ -10,7 +10,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
-from itertools import chain
+from itertools import chain, pairwise, takewhile
 from typing import Any, Final
 
 import typer
@@ -19,7 +19,7 @@ from typer.core import TyperGroup
 from logctl.admin.command_nesting import PARENTS, unnested
 from logctl.admin.plugins import service_commands
 from logctl.cli.shell.exits import Exit, exit_code_for
-from logctl.cli.shell.output import fail, flush
+from logctl.cli.shell.output import as_json_line, fail, flush, stdout, write_data
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
 from logctl.common.errors import LogctlError, OperationFailed
 
@@ -223,6 +223,7 @@ def _root(version: bool = typer.Option(False, "--version", help="Print the versi
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; answers the exit code. No failure an operator can meet leaves as a traceback."""
     given = list(sys.argv[1:] if arguments is None else arguments)
+    stdout.is_used = False
     try:
         code = _run(given)
         flush()
@@ -240,7 +241,7 @@ def _run(arguments: list[str]) -> int:
     try:
         return _invoke(arguments)
     except LogctlError as error:
-        return _failed(error)
+        return _failed(arguments, error)
     except (ReaderGone, OutputLost, KeyboardInterrupt):
         raise
     except Exception as error:
@@ -248,22 +249,24 @@ def _run(arguments: list[str]) -> int:
             raise
         if isinstance(error, OSError) and error.strerror:
             where = f"{error.filename}: " if error.filename is not None else ""
-            return _failed(OperationFailed(f"{where}{error.strerror}"))
+            return _failed(arguments, OperationFailed(f"{where}{error.strerror}"))
         if isinstance(error, MemoryError):
             error.__traceback__ = None  # its frames hold the memory
             hint = "give the command more memory (see `ulimit -v`), or a smaller input"
-            return _failed(OperationFailed("logctl ran out of memory", hint))
+            return _failed(arguments, OperationFailed("logctl ran out of memory", hint))
         kind = type(error).__name__
         return _failed(
+            arguments,
             OperationFailed(
                 f"unexpected internal error: {kind}: {error}",
                 "repeat the command with LOGCTL_DEBUG=1, and report the traceback as a bug",
-            )
+            ),
         )
 
 
 def _invoke(arguments: list[str]) -> int:
-    """Run the command. Words that the parser refuses are looked up among those of other tools, and parsed again."""
+    """Run the command. Words that the parser refuses are looked up among those of other tools, replaced in
+    `arguments`, and parsed again."""
     while True:
         words = unnested(arguments)
         program = " ".join(["logctl", *arguments[: len(arguments) - len(words)]])
@@ -281,11 +284,23 @@ def _invoke(arguments: list[str]) -> int:
                 return Exit.USAGE
             from logctl.cli.misuse import corrected
 
-            arguments = corrected(arguments, error)
+            arguments[:] = corrected(arguments, error)
 
 
-def _failed(error: LogctlError) -> int:
+def _expects_json_document(arguments: Sequence[str]) -> bool:
+    """Return whether the command line, which the parser may have refused, asks for a JSON document. The reader of a
+    stream of records or rows would take a failure for data."""
+    words = list(takewhile(lambda word: word != "--", unnested(arguments)))
+    if words[:1] == ["sql"] or words[:2] == ["record", "consume"]:
+        return False
+    spellings = {"-ojson", "--output=json", ("-o", "json"), ("--output", "json")}
+    return not spellings.isdisjoint([*words, *pairwise(words)])
+
+
+def _failed(arguments: Sequence[str], error: LogctlError) -> int:
     with suppress(ReaderGone, OutputLost):
+        if not stdout.is_used and _expects_json_document(arguments):
+            write_data(as_json_line({"failure": error.document()}))
         flush()  # the failure is more useful than the lost output before it
     fail(error)
     return exit_code_for(error)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern
 from logctl.tier.names import METADATA_TOPIC
 
@@ -40,7 +40,7 @@ def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:
             )
 
 
-class MisspelledTopic(OperationFailed):
+class MisspelledTopic(NotFound):
     """A topic does not exist, and the hint suggests topics with similar names."""
 
 
@@ -51,7 +51,7 @@ def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFa
     if near:
         return MisspelledTopic(what, f"did you mean the topic {' or '.join(near)}?")
     create = f"; to create a new topic, run `logctl topic create {names[0]}`" if legal(names[0]) else ""
-    return OperationFailed(what, f"list the topics with `logctl topic list`{create}")
+    return NotFound(what, f"list the topics with `logctl topic list`{create}")
 
 
 def near_names(name: str, existing: Iterable[str]) -> list[str]:

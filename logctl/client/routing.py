@@ -31,7 +31,16 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.dial import AdvertisedUnreachable
 from logctl.client.link import Address, NotOffered
 from logctl.client.metadata_request import metadata_request as metadata_request
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import (
+    AccessDenied,
+    AlreadyExists,
+    DeadlineExceeded,
+    LogctlError,
+    NotFound,
+    OperationFailed,
+    Unreachable,
+    Unsupported,
+)
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
 from logctl.wire.schema import Message, RequestMessage, ResponseT
@@ -509,13 +518,22 @@ def damage_request() -> DescribeDamageRequest:
 _DENIED: Final = frozenset(
     code for code, info in errors.ERRORS.items() if info.name.endswith("AUTHORIZATION_FAILED")
 ) | {errors.SASL_AUTHENTICATION_FAILED, errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED}
+_MISSING: Final = (
+    "UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID", "GROUP_ID_NOT_FOUND", "RESOURCE_NOT_FOUND", "VOTER_NOT_FOUND",
+    "TRANSACTIONAL_ID_NOT_FOUND", "DELEGATION_TOKEN_NOT_FOUND", "LOG_DIR_NOT_FOUND",
+)  # fmt: skip
+_KINDS: Final[dict[str, type[LogctlError]]] = {
+    **dict.fromkeys(_MISSING, NotFound),
+    **dict.fromkeys(("TOPIC_ALREADY_EXISTS", "DUPLICATE_VOTER"), AlreadyExists),
+    **dict.fromkeys(("UNSUPPORTED_VERSION", "SECURITY_DISABLED"), Unsupported),
+}
 
 
 def refusal(subject: str, code: int, message: str | None = None, hint: str = "", *, name: str = "") -> LogctlError:
     """Return the error for a broker's code: `subject: NAME: sentence`. `name`: of the topic or group in `subject`."""
     info = errors.describe(code)
     sentence = f"{subject}: {info.name}: {message or info.meaning}"
-    kind: type[LogctlError] = OperationFailed
+    kind = _KINDS.get(info.name, OperationFailed)
     if code in _DENIED:
         kind = AccessDenied
     elif code == errors.REQUEST_TIMED_OUT:

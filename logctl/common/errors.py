@@ -12,8 +12,10 @@ from __future__ import annotations
 class LogctlError(Exception):
     """The base of all failures that an operator sees. `message` is `reason` after `where`, if that names a line, a
     setting or the like. `hint` may be empty. When a broker refused a request, `kafka_name` and `kafka_message` are
-    Kafka's name of the error and the broker's sentence, and `resource_name` is the topic or group, where known."""
+    Kafka's name of the error and the broker's sentence, and `resource_name` is the topic or group, where known.
+    `kind` is the stable name of the failure in JSON output."""
 
+    kind = "failed"
     kafka_name = ""
     kafka_message = ""
     resource_name = ""
@@ -29,13 +31,43 @@ class LogctlError(Exception):
         """Return the message and the hint on one line."""
         return f"{self.message}; {self.hint}" if self.hint else self.message
 
+    def document(self) -> dict[str, object]:
+        """Return the failure as JSON output has it."""
+        return {
+            "kind": self.kind,
+            "message": self.message,
+            "hint": self.hint,
+            "error": self.kafka_name,
+            "details": self.failures if isinstance(self, PartialFailure) else [],
+        }
+
 
 class OperationFailed(LogctlError):
     """The cluster refused, or what was asked for was not observed afterwards."""
 
 
+class NotFound(OperationFailed):
+    """A named resource, such as a topic, group or user, does not exist."""
+
+    kind = "not-found"
+
+
+class AlreadyExists(OperationFailed):
+    """A resource that was to be created exists."""
+
+    kind = "already-exists"
+
+
+class Unsupported(OperationFailed):
+    """The cluster does not offer the request."""
+
+    kind = "unsupported"
+
+
 class UsageError(LogctlError):
     """Flags, settings, context or file are wrong; found before anything was changed."""
+
+    kind = "usage"
 
 
 class PortUnavailable(UsageError):
@@ -49,6 +81,8 @@ class MetricsPortUnavailable(UsageError):
 class PartialFailure(LogctlError):
     """Some items failed and others did not; `failures` holds one sentence for each that did."""
 
+    kind = "partial"
+
     def __init__(self, message: str, failures: list[str], hint: str = "") -> None:
         super().__init__(message, hint)
         self.failures = failures
@@ -57,25 +91,37 @@ class PartialFailure(LogctlError):
 class Declined(LogctlError):
     """A guard refused, or the operator said no."""
 
+    kind = "declined"
+
 
 class Cancelled(LogctlError):
     """The operator stopped it; what was done until then is in the journal."""
+
+    kind = "cancelled"
 
 
 class DeadlineExceeded(LogctlError):
     """Time ran out and the outcome is unknown; the hint says how to find out."""
 
+    kind = "timeout"
+
 
 class Unreachable(LogctlError):
     """No server answered at the addresses tried."""
+
+    kind = "unreachable"
 
 
 class AccessDenied(LogctlError):
     """Not authenticated, or not authorised."""
 
+    kind = "denied"
+
 
 class StalePlan(LogctlError):
     """The world moved between the preview and the change."""
+
+    kind = "stale"
 
 
 def unexpected(bug: BaseException) -> OperationFailed:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
 from logctl.client.deadline import Backoff, Deadline
-from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonResponse, JsonService
@@ -39,6 +39,10 @@ class RegistryRefusal(OperationFailed):
     """An error response. `code`: Confluent's error code, or else the HTTP status."""
 
     code = 0
+
+
+class NotRegistered(RegistryRefusal, NotFound):
+    """The subject, version or schema does not exist."""
 
 
 class PathNotServed(RegistryRefusal):
@@ -336,7 +340,8 @@ class SchemaRegistryClient:
             message = f"the schema registry at {self.service.url} does not serve {method} {path}: {_reason(response)}"
             refusal = PathNotServed(message, "" if response.status == 405 and path.startswith("/mode") else _URL_HINT)
         else:
-            refusal = RegistryRefusal(f"the schema registry refused the request: {_reason(response)}")
+            kind = NotRegistered if response.status == 404 else RegistryRefusal
+            refusal = kind(f"the schema registry refused the request: {_reason(response)}")
         refusal.code = response.error_code
         return refusal
 

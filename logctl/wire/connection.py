@@ -27,7 +27,7 @@ from collections import deque
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import OperationFailed, Unsupported
 from logctl.wire import errors
 from logctl.wire.api import API, API_VERSIONS
 from logctl.wire.frames import LENGTH, read_response_header, request_parts
@@ -46,7 +46,7 @@ METADATA: Final = 3
 _CORRELATION_ID_BYTES: Final = 4
 
 
-class NotOffered(OperationFailed):
+class NotOffered(Unsupported):
     """The broker does not serve an API, or no version of it that logctl supports. Some callers know another way."""
 
 

@@ -95,6 +95,8 @@ class _Kept(io.BufferedIOBase):
 
 def hold_to_schema(arguments: tuple[str, ...], done: CommandResult, env: Mapping[str, str]) -> None:
     """A listing in JSON is what the command's own --schema says. Anything else is left alone."""
+    if done.code and done.data.startswith(b'{"failure": '):
+        return
     if _wants_json(arguments) and done.data and "--schema" not in arguments and (path := _reading_command(arguments)):
         jsonschema.Draft202012Validator(_schema(path, arguments, tuple(sorted(env.items())))).validate(done.json)
 

@@ -18,7 +18,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.client.admin.tokens import DelegationToken, create_token, list_tokens, set_token_expiry
 from logctl.client.deadline import Backoff
-from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, NotFound, OperationFailed, UsageError
 from logctl.common.files.text import reason
 from logctl.local import local_nodes
 from logctl.security.sasl import jaas
@@ -132,7 +132,7 @@ class ChangeTokenExpiry(NamedTuple):
 
 
 def _unknown(token_id: str) -> OperationFailed:
-    return OperationFailed(
+    return NotFound(
         f"delegation token {token_id} does not exist, or is not yours",
         "run `logctl token list` to list your delegation tokens",
     )

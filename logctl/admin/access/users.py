@@ -20,7 +20,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
 from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import AlreadyExists, NotFound, OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER
 from logctl.security.secret_sources import is_reference, resolve
 from logctl.security.secrets import Secret as Secret
@@ -163,7 +163,7 @@ class CreateUser(NamedTuple):
         if (existing := snapshot.states.get(resource)) is not None:
             if self.if_not_exists:
                 return self._unchanged(existing["mechanisms"], snapshot)
-            raise OperationFailed(
+            raise AlreadyExists(
                 f"user {self.name} already exists",
                 f"run `logctl user alter {self.name}` to change the password, or add --if-not-exists to keep the user",
             )
@@ -307,7 +307,7 @@ def unknown_user(name: str, existing: Iterable[str]) -> OperationFailed:
     """Return the refusal for a user that does not exist, with names that look alike."""
     near = " or ".join(near_names(name, existing))
     hint = f"did you mean the user {near}?" if near else f"run `logctl user create {name}` to create the user"
-    return OperationFailed(f"user {name} does not exist", hint)
+    return NotFound(f"user {name} does not exist", hint)
 
 
 def _described(mechanisms: Sequence[str], credential: Credential) -> str:

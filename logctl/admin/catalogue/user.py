@@ -10,7 +10,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -56,7 +56,7 @@ def list_(
     }
     for name in names:
         if not is_pattern(name) and name not in existing:
-            failures[name] = OperationFailed(f"user {name} does not exist", "run `logctl user list` to list the users")
+            failures[name] = NotFound(f"user {name} does not exist", "run `logctl user list` to list the users")
     if failures and not users:
         raise next(iter(failures.values()))
     return LISTED.view([user_item(user) for user in users], failures)

@@ -9,7 +9,7 @@ from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
 from logctl.admin.groups.self_assigned import still_committing
 from logctl.admin.wording import listed
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
 
 
@@ -40,7 +40,7 @@ class ChosenGroups(NamedTuple):
         for name in self.names:
             if is_pattern(name) and name not in existing and not (if_exists and not matching(existing, [name])):
                 hint = f"to select every matching group, use --matching '{name}'"
-                raise OperationFailed(f"group {name} does not exist", hint)
+                raise NotFound(f"group {name} does not exist", hint)
         matched = existing if self.every else matching(existing, self.patterns)
         if not (self.names or matched or (if_exists and self.patterns)):
             require_matches(self.patterns, existing, "group")

@@ -19,7 +19,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import near_names
 from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 from logctl.wire import errors
 
@@ -180,11 +180,11 @@ def _explain_unknown(
         raise (
             failures[unknown[0]]
             if len(unknown) == 1
-            else OperationFailed(f"the following groups do not exist: {', '.join(unknown)}", failures[unknown[0]].hint)
+            else NotFound(f"the following groups do not exist: {', '.join(unknown)}", failures[unknown[0]].hint)
         )
 
 
-class UnknownGroup(OperationFailed):
+class UnknownGroup(NotFound):
     """The cluster has no group of the name `group`."""
 
     group = ""

@@ -41,7 +41,7 @@ from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.durations import CLOCK_SKEW_MS
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import NotFound, OperationFailed, UsageError
 
 
 class ResetTo(Enum):
@@ -242,7 +242,7 @@ def prepare(
         there = _existing(cluster, asked, deadline)
         for at in asked:
             if at not in there:
-                raise OperationFailed(f"partition {place_text(at)} in the offsets file does not exist")
+                raise NotFound(f"partition {place_text(at)} in the offsets file does not exist")
         places = tuple(asked)
         of_group = {name: list(offsets) for name, offsets in filed.items()}
     elif scope.topics is not None:

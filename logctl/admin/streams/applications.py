@@ -36,7 +36,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal, near_names
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 
 _STREAM_TIME: Final = re.compile(r"(?:A[Qg]AA|A[fv]//)[A-Za-z0-9+/]{8,}=*")
@@ -244,7 +244,7 @@ def _not_an_application(name: str, groups: _Groups) -> OperationFailed:
     if near:
         hint = f"did you mean the Kafka Streams application {' or '.join(near)}?"
     message = f"Kafka Streams application {name} does not exist: it has neither a group nor internal topics"
-    return OperationFailed(message, hint)
+    return NotFound(message, hint)
 
 
 class HiddenTopics(NamedTuple):

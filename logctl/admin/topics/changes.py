@@ -28,7 +28,7 @@ from logctl.client.admin.topics import (
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
-from logctl.common.errors import Declined, LogctlError, OperationFailed, StalePlan, UsageError
+from logctl.common.errors import AlreadyExists, Declined, LogctlError, OperationFailed, StalePlan, UsageError
 from logctl.common.patterns import checked_patterns
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 from logctl.wire.primitives import ZERO_UUID, uuid_from_text
@@ -156,7 +156,7 @@ class CreateTopic(NamedTuple):
 
     def _already_there(self, title: str, existing: Topic, snapshot: Snapshot) -> Plan:
         if not self.if_not_exists:
-            raise OperationFailed(
+            raise AlreadyExists(
                 f"topic {self.name} already exists",
                 "add --if-not-exists to accept an existing topic, or choose another name",
             )

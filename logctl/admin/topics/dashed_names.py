@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.changes.operation import Operation, Unresolved
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import NotFound
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
@@ -47,7 +47,7 @@ def refuse_dashed(words: Sequence[str], meanings: Sequence[str]) -> None:
         if given != meant:
             topic, _, number = meant.partition(":")
             hint = f"for partition {number} of topic {topic}, write {meant}"
-            raise OperationFailed(f"topic {given} does not exist", hint)
+            raise NotFound(f"topic {given} does not exist", hint)
 
 
 class WithDashedNames(NamedTuple):

@@ -51,7 +51,7 @@ from logctl.client.positions import (
     parse_time_ms,
 )
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, NotFound, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.special_timestamps import EARLIEST, LATEST
 
@@ -150,7 +150,7 @@ def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
         raise failure
     state = snapshot.states.get(_log(place))
     if state is None:
-        raise OperationFailed(
+        raise NotFound(
             f"partition {place[1]} of topic {place[0]} does not exist",
             "run `logctl topic describe` to list the partitions",
         )

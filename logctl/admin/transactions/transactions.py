@@ -34,7 +34,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, NotFound, OperationFailed, UsageError
 from logctl.wire import errors
 
 _OPEN_NAME: Final = re.compile(r"(.+)-(\d+)@(\d+)")
@@ -147,7 +147,7 @@ def observe_open(session: Session, names: tuple[str, ...]) -> ObservedStates:
     states = {(one.place, one.start_offset): one for one in producers.states if one.is_open}
     for name, (place, offset) in places.items():
         if place not in there:
-            seen.failures[name] = OperationFailed(f"topic {place[0]} does not exist, or has no partition {place[1]}")
+            seen.failures[name] = NotFound(f"topic {place[0]} does not exist, or has no partition {place[1]}")
         elif place in producers.failures:
             seen.failures[name] = producers.failures[place]
         elif (place, offset) in states:
@@ -218,7 +218,7 @@ class Terminate(NamedTuple):
         snapshot.raise_failure(self.resource.name)
         before = snapshot.states.get(self.resource)
         if before is None:
-            raise OperationFailed(
+            raise NotFound(
                 f"the transactional id {self.transactional_id} was not found on any coordinator",
                 "run `logctl txn list` to list the transactional ids",
             )

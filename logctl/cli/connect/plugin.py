@@ -13,7 +13,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.text import neutral
 from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import Progress, note, warn
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import NotFound, UsageError
 
 if TYPE_CHECKING:
     from logctl.services.connect.server.plugins import InstalledPlugin, PluginSource
@@ -187,7 +187,7 @@ def remove_command(
     installed = {plugin.source.name: plugin for plugin in installed_plugins(home)}
     if unknown := [name for name in names if name not in installed]:
         hint = f"installed plugins: {', '.join(installed) or 'none'}"
-        raise OperationFailed(f"there is no Connect plugin {unknown[0]} in {home}", hint)
+        raise NotFound(f"there is no Connect plugin {unknown[0]} in {home}", hint)
     for name in dict.fromkeys(names):
         remove_plugin(home, installed[name])
         note(f"removed plugin {name}")

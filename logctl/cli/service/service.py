@@ -13,7 +13,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import flush, note, warn, write_remote
 from logctl.common.durations import parse_duration_s, parse_timeout_s
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.local import services
 
 _POLL_S: Final = 0.2
@@ -171,4 +171,4 @@ def _unknown(name: str) -> OperationFailed:
         if known
         else "no logctl service (such as a schema registry or Connect worker) is running on this machine"
     )
-    return OperationFailed(f"there is no logctl service named {name} on this machine", hint)
+    return NotFound(f"there is no logctl service named {name} on this machine", hint)

@@ -109,7 +109,7 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     except LogctlError as error:
         account.advise(error)
         if account.begun:
-            account.report(flags.form)
+            account.report(flags.form, error)
         raise
     if not run.plan.steps:
         return _nothing_to_do(account, flags)

@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Nested, View
@@ -39,6 +39,13 @@ class Layout(NamedTuple):
     columns: tuple[str, ...] = ()
     sort: str = ""
 
+
+class _Stdout:
+    is_used = False
+
+
+stdout: Final = _Stdout()
+"""Whether the running command has written data, after which a document about a failure would corrupt the output."""
 
 # -- data ------------------------------------------------------------------------------------------------------------
 
@@ -281,13 +288,14 @@ def terminal_width() -> int | None:
 
 def write(text: str) -> None:
     """Write text to stdout in the encoding of the locale."""
+    stdout.is_used = True
     sys.stdout.write(text)
 
 
 def write_data(text: str) -> None:
     """Write JSON or CSV to stdout as UTF-8, whatever the locale."""
     if (sys.stdout.encoding or "utf-8").lower() in ("utf-8", "utf8"):
-        sys.stdout.write(text)
+        write(text)
     else:
         sys.stdout.flush()
         write_bytes(text.encode())
@@ -300,6 +308,7 @@ def write_document(document: object, form: Format) -> None:
 
 def write_bytes(data: bytes, *, at_once: bool = False) -> None:
     """Write bytes to stdout unchanged. With `at_once`, flush them."""
+    stdout.is_used = True
     sys.stdout.buffer.write(data)
     if at_once:
         sys.stdout.buffer.flush()

@@ -57,6 +57,7 @@ class PlaybookAccount(RunAccount):
     @termination_as_interrupt()
     def follow(self, events: Events) -> None:
         """Carry the run out to its end. However it ends, a hint shows how to go on."""
+        failure = {}
         try:
             self._pulse.start()
             try:
@@ -73,10 +74,11 @@ class PlaybookAccount(RunAccount):
         except LogctlError as error:
             if not self._is_rehearsal:
                 self.advise(error)
+            failure["failure"] = error.document()
             raise
         finally:
             if self.run_id and self._as_data:
-                output.write_document(self.document(), self._form)
+                output.write_document({**self.document(), **failure}, self._form)
 
     def _show_report(self, text: str) -> None:
         (self._pulse.print_line if self._as_data else self._pulse.write)(text)

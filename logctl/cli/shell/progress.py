@@ -22,6 +22,7 @@ from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Progress
+from logctl.common.errors import LogctlError
 
 _RESULTS_SHOWN: Final = 12
 _EVERY_S: Final = 1.0
@@ -80,14 +81,14 @@ class Account(ChangeAccount):
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")
 
-    def report(self, form: Format) -> None:
+    def report(self, form: Format, error: LogctlError | None = None) -> None:
         """Write the result to stdout, if the format is meant for programs."""
         if form is Format.NAME:
             output.write("".join(f"{neutral(event.change.resource.name)}\n" for event in self._reported()))
         if form is Format.CSV:
             output.write_data(output.as_csv(_CHANGES, self.document()["changes"], headers=True))
         if form in (Format.JSON, Format.YAML):
-            output.write_document(self.document(), form)
+            output.write_document(self.document() | ({"failure": error.document()} if error else {}), form)
 
 
 def _list(what: str, resources: list[Resource]) -> None:

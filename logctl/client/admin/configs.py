@@ -20,7 +20,7 @@ from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.amounts import in_unit_of
-from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import LogctlError, NotFound, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import RequestMessage, ResponseT
 
@@ -272,7 +272,7 @@ def _refusal(entity: Entity, result: DescribeConfigsResult) -> LogctlError | Non
     if result.error_code == errors.NONE:
         return None
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION and entity.kind == "topic":
-        return OperationFailed(f"{entity} does not exist", "run `logctl topic list` to list the topics")
+        return NotFound(f"{entity} does not exist", "run `logctl topic list` to list the topics")
     if result.error_code == errors.INVALID_REQUEST and entity.kind in _KINDS_SINCE and entity.name:
         release = _KINDS_SINCE[entity.kind]
         return NotOffered(f"this cluster has no settings of {entity}; they need Apache Kafka {release} or later")

@@ -68,6 +68,30 @@ A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-`
 Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then
 has one line a round.
 
+## Failures in JSON
+
+With `-o json`, a command that fails before it has printed anything prints a document with the single field `failure`.
+The result of a change or a playbook run that fails later has that field too. An incomplete listing has `complete` and
+`errors` instead. `record consume` and `sql` print only records and rows. The message always goes to stderr as well.
+
+`failure` has the fields `kind`, `message`, `hint`, `error` (Kafka's name of the error, if a broker returned one) and
+`details` (a message for each failed part). Decide by `kind`, because messages may be reworded.
+
+| `kind` | Exit code | Exception in [Python](python.md) | Meaning |
+| --- | --- | --- | --- |
+| `not-found` | 1 | `NotFound` | a named topic, group, user, subject or other resource does not exist |
+| `already-exists` | 1 | `AlreadyExists` | the resource to create exists |
+| `unsupported` | 1 | `Unsupported` | the cluster does not offer the request |
+| `failed` | 1 | `OperationFailed`, the base of the three above | any other refusal |
+| `usage` | 2 | `UsageError` | wrong options, context or file |
+| `partial` | 4 | `PartialFailure` | some parts failed |
+| `declined` | 5 | `Declined` | not confirmed, or refused by a guard |
+| `timeout` | 6 | `DeadlineExceeded` | the outcome is unknown |
+| `unreachable` | 7 | `Unreachable` | no server answered |
+| `denied` | 8 | `AccessDenied` | not authenticated or not authorised |
+| `stale` | 9 | `StalePlan` | the cluster changed since the preview |
+| `cancelled` | 130 | `Cancelled` | the work was cancelled; Ctrl-C prints no failure document |
+
 ## Durations and times
 
 A duration is written `500ms`, `30s`, `5m`, `1d 12h`, `2 weeks` or `PT1H`. The unit `M` is refused, because it could

@@ -40,7 +40,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.reading import connect_ahead, together
 from logctl.client.routing import Cluster, Metadata, refusal
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, NotFound
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 
@@ -275,7 +275,7 @@ def _groups(
             raise (
                 first
                 if len(wanted) == 1
-                else OperationFailed(f"the following groups do not exist: {', '.join(described.unknown)}", first.hint)
+                else NotFound(f"the following groups do not exist: {', '.join(described.unknown)}", first.hint)
             )
     return described.groups
 

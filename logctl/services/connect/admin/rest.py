@@ -11,6 +11,7 @@ from logctl.admin.contexts.record_settings import listed_words
 from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff
+from logctl.common import errors
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.common.patterns import refuse_regexes
 from logctl.security.secrets import Secret
@@ -32,7 +33,7 @@ SILENT_WORKER_HINT: Final = (
 )
 
 
-class NotFound(OperationFailed):
+class NotFound(errors.NotFound):
     """The worker answered 404."""
 
 

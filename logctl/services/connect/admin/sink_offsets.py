@@ -13,7 +13,7 @@ from typing import Final
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
-from logctl.common.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, NotFound
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.sink_lag import check_same_cluster
 from logctl.services.connect.admin.status import Connector
@@ -23,7 +23,7 @@ _OTHER_BROKERS: Final = "consumer.override.bootstrap.servers"
 _NAMED_MAX: Final = 10
 
 
-class UnknownPartitions(OperationFailed):
+class UnknownPartitions(NotFound):
     """An offset is for a partition that does not exist."""
 
 

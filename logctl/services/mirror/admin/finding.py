@@ -12,7 +12,7 @@ from logctl.admin.wording import listed
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed, Unreachable, UsageError
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import check_mirror_name, mirror_names
@@ -27,7 +27,7 @@ class FoundMirror(NamedTuple):
     control: MirrorControl
 
 
-class UndefinedMirror(OperationFailed):
+class UndefinedMirror(NotFound):
     """The mirror has state topics, but no definition."""
 
     def __init__(self, name: str) -> None:
@@ -68,7 +68,7 @@ def mirror_name(session: Session, name: str | None) -> str:
         )
     if name is not None and name not in names:
         hint = f"choose one of these mirrors: {listed(names, 10)}"
-        raise OperationFailed(f"mirror {name} does not exist on this cluster", hint)
+        raise NotFound(f"mirror {name} does not exist on this cluster", hint)
     return name or names[0]
 
 

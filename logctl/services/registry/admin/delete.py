@@ -12,7 +12,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
-from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
 from logctl.schemas.registry_client import (
     IMPORT,
     READ_ONLY_MODES,
@@ -112,7 +112,7 @@ class DeleteSchemas(NamedTuple):
         stored = [version for version in state["stored"] if self.version in (None, version)]
         if not stored and not self.if_exists:
             hint = f"the subject's versions are {listed(state['stored'], 20)}" if state["stored"] else ""
-            raise OperationFailed(
+            raise NotFound(
                 f"{self._named(subject)} does not exist", hint or "add --if-exists to skip subjects that do not exist"
             )
         return [version for version in stored if self.permanent or state["versions"][str(version)] == LIVE]

@@ -23,7 +23,7 @@ from logctl.client.positions import Position, PositionKind, Range, TopicPartitio
 from logctl.client.read_errors import OffsetsGone
 from logctl.client.routing import refusal
 from logctl.client.time_search import resolve
-from logctl.common.errors import Cancelled, OperationFailed
+from logctl.common.errors import Cancelled, NotFound, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.file_schemas import FileSchemas, with_prefix
 from logctl.services.sql.admin.masking import chunk_masker, masking_rules
@@ -183,7 +183,7 @@ class AdhocReads:
                 return self.find_topic(alike[0], in_any_case=False)
             if alike or near_names(name, existing):
                 raise unknown_topics([name], existing)
-            raise OperationFailed(f"topic {name} does not exist", "run `logctl topic list` to see the topics")
+            raise NotFound(f"topic {name} does not exist", "run `logctl topic list` to see the topics")
         if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
             raise refusal(f"topic {name}", entry.error_code)
         places = [(name, number) for number in range(len(entry.partitions))]

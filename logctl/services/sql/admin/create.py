@@ -18,7 +18,7 @@ from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.names import MisspelledTopic, check_name
 from logctl.client.positions import ranges
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
 from logctl.services.sql.admin import new_queries
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definition_plans import (
@@ -212,7 +212,7 @@ class _DefinitionDraft:
         if not (is_same or statement.if_not_exists):
             lacks_query = isinstance(statement, CreateAsSelect) and not self._definitions.writers_of(existing.name)
             difference = "and no query writes to it" if lacks_query else "with another definition"
-            raise OperationFailed(
+            raise AlreadyExists(
                 f"{label(existing)} already exists, {difference}",
                 f"DESCRIBE EXTENDED shows the existing definition; to replace {label(existing)}, DROP it first",
             )

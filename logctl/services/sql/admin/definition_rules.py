@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.wording import listed
 from logctl.client.names import near_names
-from logctl.common.errors import OperationFailed, StalePlan
+from logctl.common.errors import NotFound, OperationFailed, StalePlan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import (
     DEFINITIONS_TOPIC,
@@ -206,7 +206,7 @@ def find_relation(definitions: SqlDefinitions, name: str) -> SqlRelation:
     spellings = {other: other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near}
     meant = (f"the {definitions.relations[other].kind.lower()} {spelling}" for other, spelling in spellings.items())
     hint = f"did you mean {' or '.join(meant)}?" if near else _NO_RELATION_HINT
-    raise OperationFailed(f"there is no stream or table {name}", hint)
+    raise NotFound(f"there is no stream or table {name}", hint)
 
 
 def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition]:

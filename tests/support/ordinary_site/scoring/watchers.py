@@ -126,7 +126,7 @@ class Watchers:
 
 def _document(text: bytes) -> object:
     try:
-        return json.loads(text)
+        return None if text.startswith(b'{"failure": ') else json.loads(text)
     except ValueError:
         return None
 

@@ -11,7 +11,7 @@ from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import Cancelled, LogctlError, NotFound, OperationFailed, Unreachable
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import LogBounds
 from logctl.services.mirror.admin.verify.comparison import ComparisonCounts, compare_partition
@@ -57,7 +57,7 @@ class _HeldTopic(NamedTuple):
         """Raises OperationFailed unless the partition is the one that the offset map describes."""
         hint = "run `logctl mirror status` to see the state of the mirrored topics"
         if not self.held:
-            raise OperationFailed(f"topic {self.name} does not exist on the {self.side} cluster", hint)
+            raise NotFound(f"topic {self.name} does not exist on the {self.side} cluster", hint)
         if _NO_TOPIC_ID not in (copied_id, self.topic_id) and copied_id != self.topic_id:
             raise OperationFailed(f"topic {self.name} was deleted and created again on the {self.side} cluster", hint)
         if (self.name, number) not in self.held:
