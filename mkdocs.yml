@@ -41,6 +41,7 @@ nav:
           - guides/lag.md
       - Automation:
           - guides/playbooks.md
+          - guides/python.md
           - guides/state-files.md
           - guides/testing.md
       - Running clusters:
@@ -65,6 +66,7 @@ nav:
           - guides/services.md
   - Reference:
       - reference/cli.md
+      - reference/python.md
       - reference/guarantees.md
       - reference/limits.md
       - reference/earlier-releases.md

@@ -12,7 +12,8 @@ the name of a new topic, which is deleted after the test; the marker configures 
 Settings of the node come from the ini option `kafka_settings` (one NAME=VALUE a line) and from `--kafka-setting`;
 `kafka_mode` or `--kafka-mode` selects a process or a thread. For anything else, override the fixture `kafka_node`.
 
-`schema_registry` is an empty `logctl.embedded.SchemaRegistry` for one test.
+`schema_registry` is an empty `logctl.embedded.SchemaRegistry` for one test. `kafka_admin` is a `logctl.api.Connection`
+to `kafka_node`.
 
 pytest loads this file in every session of an environment that has logctl, so everything else is imported by the
 fixtures.
@@ -28,6 +29,7 @@ from typing import TYPE_CHECKING, Final
 import pytest
 
 if TYPE_CHECKING:
+    from logctl.api import Connection
     from logctl.embedded import Node, SchemaRegistry
 
 _NAME_LENGTH: Final = 200
@@ -85,6 +87,21 @@ def kafka_topic(request: pytest.FixtureRequest, kafka_node: Node) -> Iterator[st
     name = kafka_node.create_topic(_topic_name(request.node.name), **wanted)
     yield name
     _delete(kafka_node, name)
+
+
+@pytest.fixture
+def kafka_admin(
+    kafka_node: Node, monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Connection]:
+    """A `logctl.api` connection to `kafka_node`. During the test, logctl's default cluster is that node, and
+    XDG_STATE_HOME, which holds the journal, is a temporary folder."""
+    from logctl.api import connect
+
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("logctl-state")))
+    monkeypatch.setenv("LOGCTL_BOOTSTRAP_SERVER", kafka_node.bootstrap_servers)
+    monkeypatch.delenv("LOGCTL_CONTEXT", raising=False)
+    with connect() as connection:
+        yield connection
 
 
 @pytest.fixture

@@ -525,7 +525,7 @@ _MISSING: Final = (
 _KINDS: Final[dict[str, type[LogctlError]]] = {
     **dict.fromkeys(_MISSING, NotFound),
     **dict.fromkeys(("TOPIC_ALREADY_EXISTS", "DUPLICATE_VOTER"), AlreadyExists),
-    **dict.fromkeys(("UNSUPPORTED_VERSION", "SECURITY_DISABLED"), Unsupported),
+    **dict.fromkeys(("UNSUPPORTED_VERSION", "SECURITY_DISABLED", "DELEGATION_TOKEN_AUTH_DISABLED"), Unsupported),
 }
 
 

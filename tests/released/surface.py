@@ -41,6 +41,7 @@ def surface() -> dict[str, Any]:
         "python": _python_names(),
         "pytest": _pytest_plugin(),
         **(_playbook_language() if find_spec("logctl.admin.playbooks") else {}),
+        **({"api": _api_names()} if find_spec("logctl.api") else {}),
         **(_service_interfaces() if "logctl registry run" in commands else {}),
     }
 
@@ -267,6 +268,21 @@ def _python_names() -> dict[str, list[str]]:
             found[name] = _signature(one)
     found.update({f"Node.{name}": [] for name in vars(module.Node()) if not name.startswith("_")})
     return found
+
+
+def _api_names() -> dict[str, Any]:
+    """Returns the public names of `logctl.api`, with the parameters of its methods and the kinds of its errors."""
+    api = _module("api")
+    names = {"api": api.__all__, "rows": _module("api.rows").__all__, "connect": _signature(api.connect)}
+    classes = {name: getattr(api, name) for name in api.__all__ if name not in ("connect", "Risk")}
+    classes |= {noun: type(commands) for noun, commands in vars(api.Connection(None)).items() if noun[0] != "_"}
+    for name, owner in classes.items():
+        members = inspect.getmembers(owner, lambda member: inspect.isfunction(member) or isinstance(member, property))
+        names |= {f"{name}.{below}": _signature(member)[1:] for below, member in members if below[0] != "_"}
+        names |= {f"{name}.{field}": [] for field in inspect.get_annotations(owner)}
+        if issubclass(owner, api.LogctlError):
+            names[f"{name}.kind"] = owner.kind
+    return names
 
 
 def _signature(one: Any) -> list[str]:

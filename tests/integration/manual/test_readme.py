@@ -1,4 +1,4 @@
-"""The README's commands work on a secured cluster: connecting to it, the six duties, and the playbook."""
+"""The README's commands work on a secured cluster: connecting to it, the six duties, the playbook and the script."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ logctl group reset billing --topic prices --to-earliest -y
 
 @pytest.mark.smoke
 def test_the_commands_work_on_a_secured_cluster(tmp_path):
-    _install, _test, connect, playbook, run_playbook = (block.text for block in blocks("../README.md"))
+    _install, _test, connect, playbook, run_playbook, script = (block.text for block in blocks("../README.md"))
     *changes, lag = re.findall(r"(?m)^\| \[.*\| `(logctl .*)` \|$", (ROOT / "README.md").read_text(encoding="utf-8"))
     changes = [change.replace("--to-brokers 4,5,6", "--to-brokers 1") for change in changes]  # the only broker
     create, *others = (f"{change} -y" for change in changes)  # at a terminal, the reader answers instead
@@ -37,3 +37,5 @@ def test_the_commands_work_on_a_secured_cluster(tmp_path):
         assert "total lag 1" in run(create, GROUP_WITH_LAG, *others, lag)
         (shell.folder / "new-topic.yaml").write_text(playbook, encoding="utf-8")
         assert "partitions 6" in run(f"{run_playbook.strip()} -y", "logctl topic describe payments")
+        (shell.folder / "script.py").write_text(script, encoding="utf-8")
+        assert "create topic orders" in run("python script.py")

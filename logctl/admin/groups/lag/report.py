@@ -117,8 +117,10 @@ def _no_collector() -> Iterator[None]:
     import gc
     import threading
 
-    if threading.current_thread() is threading.main_thread():
-        gc.disable()
+    if threading.current_thread() is not threading.main_thread() or not gc.isenabled():
+        yield
+        return
+    gc.disable()
     try:
         yield
     finally:

@@ -12,7 +12,7 @@ from logctl.admin.wording import listed
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, NotFound, Unreachable, UsageError
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import check_mirror_name, mirror_names
@@ -57,7 +57,7 @@ def mirror_name(session: Session, name: str | None) -> str:
         check_mirror_name(name)
     names = names_of_mirrors(session.cluster, session.deadline)
     if not names:
-        raise OperationFailed(
+        raise NotFound(
             "no mirror copies to this cluster" if name is None else f"mirror {name} does not exist on this cluster",
             "a mirror stores its state on its target cluster: name that cluster with --to",
         )

@@ -1,0 +1,196 @@
+"""The methods of `Connection.cluster`. Generated from the catalogue by `.ci/generate`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from logctl.api.commands import Commands
+from logctl.api.plans import Plan
+from logctl.api.results import Rows
+from logctl.api.values import OMITTED, Duration, File, Names, Numbers, Settings
+
+if TYPE_CHECKING:
+    from logctl.api import rows
+
+
+class ClusterCommands(Commands):
+    """Show a cluster's health, clients, metadata quorum, features and APIs; change features and voters."""
+
+    def info(self) -> Rows[rows.ClusterInfo]:
+        """Show the cluster id, the controller, the nodes, and the number of topics and partitions.
+
+        Returns the rows of `logctl cluster info`.
+        """
+        return self._read("cluster info", locals())
+
+    def health(
+        self,
+        checks: Names = OMITTED,
+        *,
+        wait: bool = False,
+        full: int = 85,
+        transaction_age: Duration = "5m",
+    ) -> Rows[rows.Health]:
+        """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves,
+        transactions.
+
+        Returns the rows of `logctl cluster health`.
+
+        Args:
+            checks: Names of the health checks to run. Default: all.
+            wait: Repeat the checks until the cluster is healthy or --timeout expires.
+            full: Disk usage in percent at which a volume counts as nearly full. From 85 up, a volume with ample room
+                for the cluster's data is only noted.
+            transaction_age: Report transactions that block read_committed consumers and are at least this old.
+        """
+        return self._read("cluster health", locals())
+
+    def clients(
+        self,
+        *,
+        topic: str | None = None,
+        user: str | None = None,
+        client: str | None = None,
+    ) -> Rows[rows.ListedClient]:
+        """Show who writes and reads how much, and who is throttled, busiest first.
+
+        Returns the rows of `logctl cluster clients`.
+
+        Args:
+            topic: Show only the traffic of this topic, writers first.
+            user: Show only the clients of this user.
+            client: Show only the clients with this id.
+        """
+        return self._read("cluster clients", locals())
+
+    def quorum(self) -> Rows[rows.QuorumItem]:
+        """Show the leader, voters and observers of the metadata quorum, with the lag of each.
+
+        Returns the rows of `logctl cluster quorum`.
+        """
+        return self._read("cluster quorum", locals())
+
+    def features(self) -> Rows[rows.FeatureItem]:
+        """Show the finalized level of each feature, and the levels that the brokers support.
+
+        Returns the rows of `logctl cluster features`.
+        """
+        return self._read("cluster features", locals())
+
+    def api_versions(
+        self,
+        *,
+        broker: Numbers = OMITTED,
+        differences: bool = False,
+    ) -> Rows[rows.ApiItem]:
+        """Show the versions of each API that the brokers support, and the version that logctl uses.
+
+        Returns the rows of `logctl cluster api-versions`.
+
+        Args:
+            broker: Show only the API versions of this broker.
+            differences: Show only APIs whose supported versions differ between brokers.
+        """
+        return self._read("cluster api-versions", locals())
+
+    def capabilities(
+        self,
+        *,
+        lacking: bool = False,
+        all: bool = False,
+    ) -> Rows[rows.CapabilityItem]:
+        """Show which APIs the cluster supports, and which logctl commands need each API.
+
+        Returns the rows of `logctl cluster capabilities`.
+
+        Args:
+            lacking: List only APIs that at least one broker does not support.
+            all: Also list APIs that no logctl command uses.
+        """
+        return self._read("cluster capabilities", locals())
+
+    def feature_upgrade(
+        self,
+        levels: Settings = OMITTED,
+        *,
+        release: str | None = None,
+    ) -> Plan:
+        """Upgrade features to levels that every broker supports.
+
+        Returns the plan of `logctl cluster feature-upgrade`; its `apply()` makes the change.
+
+        Args:
+            levels: Features with their new levels; metadata.version also takes a version, such as 4.2-IV1 or 4.2.
+            release: Use the default feature levels of this Apache Kafka release.
+        """
+        return self._change("cluster feature-upgrade", locals())
+
+    def feature_downgrade(
+        self,
+        levels: Settings = OMITTED,
+        *,
+        release: str | None = None,
+        unsafe: bool = False,
+    ) -> Plan:
+        """Downgrade feature levels.
+
+        Returns the plan of `logctl cluster feature-downgrade`; its `apply()` makes the change.
+
+        Args:
+            levels: Features with their new levels; metadata.version also takes a version, such as 4.2-IV1 or 4.2.
+            release: Use the default feature levels of this Apache Kafka release.
+            unsafe: Downgrade the named features even if doing so loses metadata.
+        """
+        return self._change("cluster feature-downgrade", locals())
+
+    def feature_disable(
+        self,
+        features: Names = OMITTED,
+        *,
+        unsafe: bool = False,
+    ) -> Plan:
+        """Disable features by setting their level to 0.
+
+        Returns the plan of `logctl cluster feature-disable`; its `apply()` makes the change.
+
+        Args:
+            features: Names of the features to disable.
+            unsafe: Disable the named features even if doing so loses metadata.
+        """
+        return self._change("cluster feature-disable", locals())
+
+    def quorum_add(
+        self,
+        node: int | None = None,
+        *,
+        listener: Names = OMITTED,
+        config: File | None = None,
+        directory_id: str | None = None,
+    ) -> Plan:
+        """Make an observer of the metadata quorum a voter.
+
+        Returns the plan of `logctl cluster quorum-add`; its `apply()` makes the change.
+
+        Args:
+            node: Id of the observer that becomes a voter.
+            listener: A controller listener of the new voter.
+            config: Read the new voter's id and listeners from this server.properties.
+            directory_id: The controller's directory id; needed if two quorum members share a node id.
+        """
+        return self._change("cluster quorum-add", locals())
+
+    def quorum_remove(
+        self,
+        node: int,
+        *,
+        directory_id: str | None = None,
+    ) -> Plan:
+        """Remove a voter from the metadata quorum.
+
+        Returns the plan of `logctl cluster quorum-remove`; its `apply()` makes the change.
+
+        Args:
+            node: Id of the voter to remove.
+            directory_id: The controller's directory id; needed if two quorum members share a node id.
+        """
+        return self._change("cluster quorum-remove", locals())

@@ -1,0 +1,66 @@
+"""The methods of `Connection.compact`. Generated from the catalogue by `.ci/generate`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from logctl.api.commands import Commands
+from logctl.api.plans import Plan
+from logctl.api.results import Rows
+from logctl.api.values import OMITTED, Names, Numbers
+
+if TYPE_CHECKING:
+    from logctl.api import rows
+
+
+class CompactCommands(Commands):
+    """Show the compaction state of topics, and compact them on demand."""
+
+    def status(
+        self,
+        topics: Names = OMITTED,
+        *,
+        replicas: bool = False,
+    ) -> Rows[rows.ListedCompaction]:
+        """Show each partition's dirty ratio, what delays its compaction, and log cleaner failures.
+
+        Returns the rows of `logctl compact status`.
+
+        Args:
+            topics: Topic names or shell patterns. Default: all compacted topics.
+            replicas: Also list follower replicas, which are compacted independently of the leader.
+        """
+        return self._read("compact status", locals())
+
+    def trigger(
+        self,
+        topics: Names,
+        *,
+        partition: Numbers = OMITTED,
+        wait: bool = False,
+        close_segments: bool = False,
+    ) -> Plan:
+        """Compact topics now, whatever their dirty ratio.
+
+        Returns the plan of `logctl compact trigger`; its `apply()` makes the change.
+
+        Args:
+            topics: The names of the compacted topics.
+            partition: Compact only this partition.
+            wait: Wait until compaction has finished.
+            close_segments: Also compact the newest records of partitions that get no writes. logctl nodes always do.
+        """
+        return self._change("compact trigger", locals())
+
+    def restore(
+        self,
+        topics: Names = OMITTED,
+    ) -> Plan:
+        """Restore the topic settings that an interrupted `logctl compact trigger` left changed.
+
+        Returns the plan of `logctl compact restore`; its `apply()` makes the change.
+
+        Args:
+            topics: The names of the compacted topics.
+        """
+        return self._change("compact restore", locals())

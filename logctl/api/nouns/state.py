@@ -1,0 +1,27 @@
+"""The methods of `Connection.state`. Generated from the catalogue by `.ci/generate`."""
+
+from __future__ import annotations
+
+from logctl.api.exports import StateExport
+from logctl.api.plans import Plan
+from logctl.api.values import Files
+
+
+class StateCommands(StateExport):
+    """Making a cluster what state files declare."""
+
+    def apply(
+        self,
+        files: Files,
+        *,
+        delete: bool = False,
+    ) -> Plan:
+        """Change the cluster to match state files, which declare resources such as topics and ACLs.
+
+        Returns the plan of `logctl state apply`; its `apply()` makes the change.
+
+        Args:
+            files: YAML or JSON files that declare the desired cluster state, or folders of such files; '-' reads stdin.
+            delete: Also delete resources that match a state file's `scope` patterns but are in no state file.
+        """
+        return self._change("state apply", locals())

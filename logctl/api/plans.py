@@ -1,0 +1,201 @@
+"""Planned changes: their preview, their confirmation and their single run."""
+
+from __future__ import annotations
+
+import threading
+import warnings
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from copy import copy
+from typing import Any
+
+from logctl.admin.changes import operation
+from logctl.admin.changes.account import ChangeAccount
+from logctl.admin.changes.consequence import ListedConsequence
+from logctl.admin.changes.guard import GuardVerdict
+from logctl.admin.changes.preview import note_sentences, preview, warning_sentences
+from logctl.admin.changes.risk import Risk
+from logctl.admin.contexts.session import Session
+from logctl.admin.runner import ChangeRun, Confirmation, guard_decision, refuse
+from logctl.api.messages import Messages, OnProgress, draw_table
+from logctl.api.results import Result
+from logctl.api.sessions import Sessions
+from logctl.client.deadline import Deadline
+from logctl.common.errors import Cancelled, Declined, LogctlError, UsageError
+
+
+class UnusedPlanWarning(RuntimeWarning):
+    """A plan with steps was discarded without being applied, inspected or cancelled."""
+
+
+class BasePlan:
+    """What the plans of a change and of a playbook have in common."""
+
+    def __init__(self, sessions: Sessions, session: Session, plan: operation.Plan) -> None:
+        self._sessions = sessions
+        self._target = session.target
+        self._plan = plan
+        self._id = ""
+        self._is_used = False
+        self._is_cancelled = False
+        self._deadline: Deadline | None = None
+        self._applied = threading.Lock()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__}: {self._plan.title}>"
+
+    def __del__(self) -> None:
+        if self._plan.steps and not self._is_used:
+            message = f"the plan to {self._plan.title} was never applied; call its apply() to make the change"
+            warnings.warn(message, UnusedPlanWarning, stacklevel=2)
+
+    @property
+    def id(self) -> str:
+        """The id in the journal, also after a failure. It is empty until `apply` has begun."""
+        return self._id
+
+    @property
+    def title(self) -> str:
+        """What the plan does, such as 'create topic orders'."""
+        return self._inspected().title
+
+    @property
+    def steps(self) -> tuple[str, ...]:
+        """A sentence for each step. There are no steps if the cluster is in the wanted state already."""
+        return tuple(step.sentence for step in self._inspected().steps)
+
+    @property
+    def risk(self) -> Risk:
+        """The highest risk of the steps: `Risk.SAFE`, `Risk.DISRUPTIVE` or `Risk.DESTRUCTIVE`."""
+        return self._inspected().risk
+
+    @property
+    def consequences(self) -> tuple[ListedConsequence, ...]:
+        """The effects that the preview shows, each with a stable `kind` and its figures in `fields`."""
+        return tuple(entry.document() for entry in self._assessed().consequences or ())
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """The warnings of the preview."""
+        return tuple(warning_sentences(self._assessed()))
+
+    def cancel(self) -> None:
+        """Discard the plan, or stop its `apply` from any thread.
+
+        `apply` then raises `Cancelled`, and begins no further step. The journal keeps the work as interrupted.
+        """
+        self._is_used = self._is_cancelled = True
+        if self._deadline is not None:
+            self._deadline.cancel()
+
+    def _inspected(self) -> operation.Plan:
+        self._is_used = True
+        return self._plan
+
+    def _assessed(self) -> operation.Plan:
+        return self._inspected()
+
+    @contextmanager
+    def _session(self, messages: Messages | None = None) -> Iterator[Session]:
+        self._is_used = True
+        with self._sessions.open(messages, self._target) as session:
+            if not self._target.broker_optional:
+                session.cluster.refresh(session.deadline)  # the journal records the brokers
+            yield session
+
+    def _begin(self, session: Session, answer: Confirmation) -> None:
+        """Apply the guard, and claim the plan's only run. A plan that the guard refuses can be applied again."""
+        if self._plan.steps:
+            _check_guard(session, self._plan, answer)
+        if not self._applied.acquire(blocking=False):
+            hint = "plan the change again, or resume it by its id"
+            raise UsageError(f"apply() was already called for the plan to {self._plan.title}", hint)
+        self._deadline = session.deadline
+        if self._is_cancelled:
+            raise Cancelled("the plan was cancelled; nothing was changed")
+
+
+def _check_guard(session: Session, plan: operation.Plan, answer: Confirmation) -> None:
+    """Raise Declined if the guard refuses the plan, or if the shell would ask a question."""
+    decision = guard_decision(session, plan, answer._replace(can_ask=True))
+    refuse(decision)
+    if decision.verdict is not GuardVerdict.GO:
+        argument = f"confirm={decision.name!r}" if decision.verdict is GuardVerdict.ASK_NAME else "yes=True"
+        raise Declined(f"cannot {plan.title} without a confirmation", f"call apply({argument})")
+
+
+class Plan(BasePlan):
+    """A change that was planned against the cluster's present state. Only `apply` changes the cluster."""
+
+    def __init__(self, sessions: Sessions, run: ChangeRun, planning_warnings: tuple[str, ...] = ()) -> None:
+        super().__init__(sessions, run.session, run.plan)
+        self._run = run
+        self._planning_warnings = planning_warnings
+
+    def preview(self, *, verbose: bool = False) -> str:
+        """Return the text of `--dry-run`. The cluster validates the steps, so this raises what it would refuse."""
+        return preview(self._validated(), verbose=verbose).text(draw_table).rstrip("\n")
+
+    def document(self) -> dict[str, Any]:
+        """Return the document of `--dry-run -o json`, which has no secrets and which `--plan FILE` carries out."""
+        return self._validated().without_implied_changes().document()
+
+    def apply(
+        self,
+        *,
+        yes: bool = False,
+        confirm: str | None = None,
+        on_progress: OnProgress | None = None,
+    ) -> Result:
+        """Make the change, record it in the journal, and wait until the cluster shows it.
+
+        `yes` and `confirm` are the shell's `-y` and `--confirm`. `on_progress` is called with each line of progress.
+        Raises `Declined` if the guard refuses, and `StalePlan` if the resources have changed since they were read.
+        """
+        answer, messages = Confirmation(yes, confirm), Messages(on_progress)
+        messages.warnings += self._planning_warnings
+        with self._session(messages) as session:
+            self._begin(session, answer)
+            run = self._run_in(session)
+            run.assess(warnings_only=bool(run.plan.steps))
+            self._plan = run.plan
+            for sentence in warning_sentences(run.plan):
+                messages.warn(sentence)
+            account = ChangeAccount(run.plan, messages)
+            if run.plan.steps or run.origin.resumes:
+                self._execute(run, answer, account)
+            for sentence in () if run.plan.steps else note_sentences(run.plan):
+                messages.print_line(sentence)
+        return Result(self._id, bool(account.seen), tuple(messages.warnings), account.document())
+
+    def _execute(self, run: ChangeRun, answer: Confirmation, account: ChangeAccount) -> None:
+        try:
+            with closing(run.events(answer)) as events:
+                for event in events:
+                    account.add(event)
+                    self._id = account.plan_id or ""
+        except LogctlError as error:
+            account.advise(error)
+            raise
+
+    def _assessed(self) -> operation.Plan:
+        if self._plan.consequences is None:
+            with self._session() as session:
+                run = self._run_in(session)
+                run.assess()
+                self._plan = run.plan
+        return self._inspected()
+
+    def _validated(self) -> operation.Plan:
+        if not self._applied.locked():  # the cluster would refuse steps that are done
+            with self._session() as session:
+                run = self._run_in(session)
+                run.validate()
+                self._plan = run.plan
+        return self._plan
+
+    def _run_in(self, session: Session) -> ChangeRun:
+        """Return a copy of the run for one call, because the session that planned it has ended."""
+        run = copy(self._run)
+        run.session, run.plan = session, self._plan
+        return run

@@ -1,0 +1,147 @@
+"""The types of rows, for annotations. Generated from the catalogue by `.ci/generate`."""
+
+from logctl.admin.access.acl_listing import ExplainedAccess
+from logctl.admin.access.acl_listing import ListedAcl
+from logctl.admin.access.quota_listing import DescribedQuota
+from logctl.admin.access.quota_listing import ExplainedLimit
+from logctl.admin.access.quota_listing import ListedQuota
+from logctl.admin.access.token_listing import ListedToken
+from logctl.admin.access.user_listing import ListedUser
+from logctl.admin.catalogue.record import PartitionOffsets
+from logctl.admin.causes.listing import Health
+from logctl.admin.changes.consequence import ListedConsequence
+from logctl.admin.changes.listing import ListedPlan
+from logctl.admin.changes.listing import ShownPlan
+from logctl.admin.clients.listing import ListedClient
+from logctl.admin.configs.listing import DifferenceItem
+from logctl.admin.configs.listing import SettingItem
+from logctl.admin.groups.lag.listing import LaggingGroup
+from logctl.admin.groups.listing import DescribedGroup
+from logctl.admin.groups.listing import ListedGroup
+from logctl.admin.groups.listing import MemberOfGroup
+from logctl.admin.groups.peek_listing import PeekedPartition
+from logctl.admin.moves.move_listing import ListedProgress
+from logctl.admin.moves.move_listing import ListedReassignmentRun
+from logctl.admin.moves.move_listing import ListedThrottle
+from logctl.admin.moves.plan_listing import ListedReassignmentPlan
+from logctl.admin.nodes.cluster_listing import ApiItem
+from logctl.admin.nodes.cluster_listing import CapabilityItem
+from logctl.admin.nodes.cluster_listing import ClusterInfo
+from logctl.admin.nodes.cluster_listing import FeatureItem
+from logctl.admin.nodes.cluster_listing import QuorumItem
+from logctl.admin.nodes.listing import DescribedNode
+from logctl.admin.nodes.listing import ListedNode
+from logctl.admin.playbooks.listings import ListedPlaybook
+from logctl.admin.playbooks.listings import PlaybookRunItem
+from logctl.admin.remote.drift_listing import MachineDifference
+from logctl.admin.streams.listing import DescribedApplication
+from logctl.admin.streams.listing import ListedApplication
+from logctl.admin.tier.listing import ListedTier
+from logctl.admin.tier.restore_listing import TopicInStore
+from logctl.admin.tier.verify_listing import VerifiedTier
+from logctl.admin.topics.compaction_listing import ListedCompaction
+from logctl.admin.topics.listing import DescribedTopic
+from logctl.admin.topics.listing import ListedTopic
+from logctl.admin.topics.listing import SizedTopic
+from logctl.admin.topics.logdir_listing import HeldReplica
+from logctl.admin.topics.logdir_listing import ListedLogDir
+from logctl.admin.topics.partition_listing import ListedPartition
+from logctl.admin.transactions.listing import ActiveProducer
+from logctl.admin.transactions.listing import DescribedTransaction
+from logctl.admin.transactions.listing import HangingTransaction
+from logctl.admin.transactions.listing import ListedTransaction
+from logctl.services.connect.admin.listing import ConnectCluster
+from logctl.services.connect.admin.listing import ConnectorOffset
+from logctl.services.connect.admin.listing import DescribedConnector
+from logctl.services.connect.admin.listing import ListedConnector
+from logctl.services.connect.admin.listing import ListedLogger
+from logctl.services.connect.admin.listing import ListedPlugin
+from logctl.services.connect.admin.listing import PluginSetting
+from logctl.services.mirror.admin.account_listing import ListedAccountItem
+from logctl.services.mirror.admin.listing import ListedMirror
+from logctl.services.mirror.admin.listing import ListedMirrorGroup
+from logctl.services.mirror.admin.listing import ListedMirrorTopic
+from logctl.services.mirror.admin.listing import TranslatedOffset
+from logctl.services.mirror.admin.verify.listing import VerifiedCopy
+from logctl.services.registry.admin.listing import ListedDiffLine
+from logctl.services.registry.admin.listing import ListedExport
+from logctl.services.registry.admin.listing import ListedIncompatibility
+from logctl.services.registry.admin.listing import ListedRegistrySettings
+from logctl.services.registry.admin.listing import ListedSchema
+from logctl.services.registry.admin.listing import ListedSubject
+from logctl.services.sql.admin.query_listing import DescribedQuery
+from logctl.services.sql.admin.query_listing import ListedQuery
+
+__all__ = [
+    "ActiveProducer",
+    "ApiItem",
+    "CapabilityItem",
+    "ClusterInfo",
+    "ConnectCluster",
+    "ConnectorOffset",
+    "DescribedApplication",
+    "DescribedConnector",
+    "DescribedGroup",
+    "DescribedNode",
+    "DescribedQuery",
+    "DescribedQuota",
+    "DescribedTopic",
+    "DescribedTransaction",
+    "DifferenceItem",
+    "ExplainedAccess",
+    "ExplainedLimit",
+    "FeatureItem",
+    "HangingTransaction",
+    "Health",
+    "HeldReplica",
+    "LaggingGroup",
+    "ListedAccountItem",
+    "ListedAcl",
+    "ListedApplication",
+    "ListedClient",
+    "ListedCompaction",
+    "ListedConnector",
+    "ListedConsequence",
+    "ListedDiffLine",
+    "ListedExport",
+    "ListedGroup",
+    "ListedIncompatibility",
+    "ListedLogDir",
+    "ListedLogger",
+    "ListedMirror",
+    "ListedMirrorGroup",
+    "ListedMirrorTopic",
+    "ListedNode",
+    "ListedPartition",
+    "ListedPlan",
+    "ListedPlaybook",
+    "ListedPlugin",
+    "ListedProgress",
+    "ListedQuery",
+    "ListedQuota",
+    "ListedReassignmentPlan",
+    "ListedReassignmentRun",
+    "ListedRegistrySettings",
+    "ListedSchema",
+    "ListedSubject",
+    "ListedThrottle",
+    "ListedTier",
+    "ListedToken",
+    "ListedTopic",
+    "ListedTransaction",
+    "ListedUser",
+    "MachineDifference",
+    "MemberOfGroup",
+    "PartitionOffsets",
+    "PeekedPartition",
+    "PlaybookRunItem",
+    "PluginSetting",
+    "QuorumItem",
+    "SettingItem",
+    "ShownPlan",
+    "SizedTopic",
+    "TopicInStore",
+    "TranslatedOffset",
+    "VerifiedCopy",
+    "VerifiedTier",
+]
