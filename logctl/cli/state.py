@@ -98,7 +98,7 @@ def export_command(
 
 
 @cluster_command
-@with_arguments_of("state", "apply", ("files", "delete"))
+@with_arguments_of("state", "apply", ("files", "delete", "parameters", "throttle", "allow"))
 def plan_command(
     session: Session,
     declared: Arguments,

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated
 
+from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, ThrottleOrDefault
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -31,11 +33,20 @@ def apply(
     delete: Annotated[
         bool, Argument("Also delete resources that match a state file's `scope` patterns but are in no state file.")
     ] = False,
+    parameters: Annotated[
+        Mapping[str, str] | None,
+        Argument("Set a parameter of the state files.", "NAME=VALUE", "--parameter", aliases=("-p",)),
+    ] = None,
+    throttle: ThrottleOrDefault = None,
+    allow: Allow = (),
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
-    Resources that the files do not declare are kept unless --delete is given.
+    Resources that the files do not declare are kept unless --delete is given. Strimzi's KafkaTopic resources and
+    topicctl's topic files are read too. A changed replication factor moves replicas, with the throttle and safety
+    checks of `logctl reassign execute`.
     """
+    from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.state.imports import ApplyFiles
 
-    return ApplyFiles(files, delete)
+    return ApplyFiles(files, delete, parameters or {}, pace_or_default(throttle, None, PER_BROKER, allow))

@@ -19,17 +19,17 @@ from logctl.common.files.yaml_text import YamlNode, compose
 class Value:
     """One node of a document, at `path` ('acls[0].host') in `file`."""
 
-    __slots__ = ("_node", "file", "path")
+    __slots__ = ("file", "node", "path")
 
     def __init__(self, node: YamlNode, file: str, path: str = "") -> None:
-        self._node = node
+        self.node = node
         self.file = file
         self.path = path
 
     @property
     def where(self) -> str:
         """Return the file and the line, such as 'topics.yaml:7'."""
-        return f"{self.file}:{self._node.line}"
+        return f"{self.file}:{self.node.line}"
 
     def wrong(self, sentence: str, hint: str = "") -> UsageError:
         """Return the error with this sentence and the position."""
@@ -37,27 +37,27 @@ class Value:
 
     @property
     def is_null(self) -> bool:
-        return self._node.is_null
+        return self.node.is_null
 
     @property
     def is_left_empty(self) -> bool:
         """Return whether nothing is written here, not even `null`."""
-        return self.is_null and not self._node.value
+        return self.is_null and not self.node.value
 
     @property
     def is_list(self) -> bool:
-        return self._node.kind == "sequence"
+        return self.node.kind == "sequence"
 
     @property
     def is_mapping(self) -> bool:
-        return self._node.kind == "mapping"
+        return self.node.kind == "mapping"
 
     def pairs(self) -> dict[str, Value]:
         """Return the values of a mapping by name. Raises UsageError for another type, or a repeated name."""
         if not self.is_mapping:
             raise self.wrong(f"a mapping of names to values was expected, not {self._shown}")
         values: dict[str, Value] = {}
-        for key, node in self._node.value:
+        for key, node in self.node.value:
             name = Value(key, self.file, self.path).text()
             if name in values:
                 raise Value(key, self.file, self.path).wrong(f"{name} is given twice; first in {values[name].where}")
@@ -88,18 +88,18 @@ class Value:
         """Return the entries of a list."""
         if not self.is_list:
             raise self.wrong(f"a list was expected, not {self._shown}")
-        return [Value(node, self.file, f"{self.path}[{index}]") for index, node in enumerate(self._node.value)]
+        return [Value(node, self.file, f"{self.path}[{index}]") for index, node in enumerate(self.node.value)]
 
     def text(self) -> str:
         """Return a scalar as it is written. Raises UsageError for a null or empty value."""
-        if self._node.kind != "scalar" or self.is_null or not self._node.value:
+        if self.node.kind != "scalar" or self.is_null or not self.node.value:
             raise self.wrong(f"a string was expected, not {self._shown}")
-        return str(self._node.value)
+        return str(self.node.value)
 
     def value_text(self) -> str:
         """Return the value of a setting: a scalar as it is written. An empty one is written ''."""
-        if self._node.kind == "scalar" and not self.is_null:
-            return str(self._node.value)
+        if self.node.kind == "scalar" and not self.is_null:
+            return str(self.node.value)
         if self.is_null:
             raise self.wrong("a value is missing", "give the setting a value, or '' for an empty value")
         raise self.wrong(
@@ -119,9 +119,9 @@ class Value:
 
     @property
     def _shown(self) -> str:
-        if self._node.kind != "scalar":
+        if self.node.kind != "scalar":
             return "a list" if self.is_list else "a mapping"
-        said = "nothing" if self.is_null else repr(str(self._node.value))
+        said = "nothing" if self.is_null else repr(str(self.node.value))
         return said if len(said) <= 40 else f"{said[:37]}..."
 
 

@@ -13,12 +13,13 @@ from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
 from logctl.admin.moves.broker_loads import brokers_before_after
-from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of
+from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, with_min_isr
 from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.outlook import fullest_disk, of_disks, of_placement
 from logctl.admin.moves.reassignments import MOVES, held, targets_in
+from logctl.admin.topics.min_isr import planned_min_isr
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition, by_topic
@@ -53,7 +54,7 @@ def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
         )
     steps = [step.arguments for step in plan.steps if step.action == "replicas.move"]
     stated = {topic for arguments in steps for topic in arguments.get("factor_topics", ())}
-    yield from of_placement([*moves.values()], snapshot, stated)
+    yield from of_placement([*moves.values()], with_min_isr(snapshot, planned_min_isr(plan.changes)), stated)
     yield from blocked_writes([*moves.values()], facts.min_isr)
     waves = [[moves[place] for place in targets_in(arguments) if place in moves] for arguments in steps]
     unsized = {place for place in moves.keys() & present.keys() if place not in facts.sizes}

@@ -38,6 +38,8 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
     topic_changes = [change for change in plan.changes if change.resource.kind == "topic" and change.after is not None]
     created = [change for change in topic_changes if change.before is None]
     altered = [change for change in topic_changes if change.before is not None and _MIN_ISR in _configs(change)]
+    moved = {topic for step in plan.steps for topic in step.arguments.get("factor_topics", ())}
+    altered = [change for change in altered if change.resource.name not in moved]  # the move reports both numbers
     if not (created or altered) or description_of(session.cluster, session.deadline).topic_setting(_MIN_ISR).obstacle:
         return
     by_numbers: dict[tuple[int, int], list[str]] = {}

@@ -155,3 +155,9 @@ def _sizes(log_dirs: Iterable[BrokerLogDir]) -> dict[TopicPartition, int]:
             place = replica.topic, replica.partition
             sizes[place] = max(sizes.get(place, 0), replica.size_bytes)
     return sizes
+
+
+def with_min_isr(snapshot: Snapshot, minimums: Mapping[str, int]) -> Snapshot:
+    """Return the snapshot with the min.insync.replicas that other steps of a plan give to some topics."""
+    state = {"min_isr": {**facts_of(snapshot).min_isr, **minimums}}
+    return snapshot._replace(states={**snapshot.states, MIN_ISR: state})

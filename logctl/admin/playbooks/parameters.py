@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from logctl.admin.changes.arguments import VALUE_TYPES, ValueType
@@ -72,12 +72,12 @@ FORM_TYPES: Final[Mapping[str, type]] = {
 """Those that a form does not take as text."""
 
 
-def converted(parameter: PlaybookParameter, given: Any) -> Any:
+def converted(parameter: PlaybookParameter, given: Any, noun: str = "playbook") -> Any:
     """The value in the parameter's type. Raises UsageError."""
-    value = TYPES[parameter.type].read(f"playbook parameter {parameter.name}", given, parameter.description)
+    value = TYPES[parameter.type].read(f"{noun} parameter {parameter.name}", given, parameter.description)
     if parameter.choices and value not in parameter.choices:
         choices = ", ".join(map(str, parameter.choices))
-        raise UsageError(f"playbook parameter {parameter.name}: {value!r} is not one of {choices}")
+        raise UsageError(f"{noun} parameter {parameter.name}: {value!r} is not one of {choices}")
     return value
 
 
@@ -88,28 +88,35 @@ def values_of(playbook: Playbook, given: Mapping[str, Any]) -> dict[str, Any]:
         if name not in known:
             there = f"valid parameters: {', '.join(known)}" if known else "the playbook has no parameters"
             raise UsageError(f"playbook {playbook.name} has no parameter {name!r}", there)
+    return parameter_values("playbook", playbook.name, playbook.parameters, given)
+
+
+def parameter_values(
+    noun: str, name: str, parameters: Iterable[PlaybookParameter], given: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Convert and check the values of a playbook or state file, which `noun` and `name` identify in a UsageError."""
     values: dict[str, Any] = {}
-    for parameter in playbook.parameters:
+    for parameter in parameters:
         if given.get(parameter.name) is not None:
-            values[parameter.name] = converted(parameter, given[parameter.name])
+            values[parameter.name] = converted(parameter, given[parameter.name], noun)
         elif parameter.required:
             raise UsageError(
-                f"playbook {playbook.name} needs the parameter {parameter.name}: {parameter.description}",
+                f"{noun} {name} needs the parameter {parameter.name}: {parameter.description}",
                 f"add -p {parameter.name}=VALUE",
             )
         else:
             values[parameter.name] = parameter.default
-        _check(parameter, values)
+        _check(parameter, values, noun)
     return values
 
 
-def _check(parameter: PlaybookParameter, values: Mapping[str, Any]) -> None:
+def _check(parameter: PlaybookParameter, values: Mapping[str, Any], noun: str) -> None:
     value = values[parameter.name]
     if parameter.check is None or value is None:
         return
     if not evaluate(parameter.check.truth, parameter.check.names, {**values, "value": value}):
         raise UsageError(
-            f"playbook parameter {parameter.name}: {value!r} does not meet the condition `{parameter.check.text}`",
+            f"{noun} parameter {parameter.name}: {value!r} does not meet the condition `{parameter.check.text}`",
             parameter.description,
         )
 

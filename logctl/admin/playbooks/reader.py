@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -140,14 +140,7 @@ class _Reader:
         found: list[PlaybookParameter] = []
         for name, field in given.table().items():
             with self._collecting():
-                if not _VARIABLE.fullmatch(name) or name in (*_RESERVED, "value"):
-                    if _VARIABLE.fullmatch(name):
-                        field.refuse(f"the parameter name `{name}` is reserved in expressions", "choose another name")
-                    field.refuse(
-                        f"{name!r} is not a valid parameter name",
-                        "use only lowercase letters, digits and _ in a parameter name",
-                    )
-                found.append(_parameter(name, field, [one.name for one in found]))
+                found.append(read_parameter(name, field, [earlier.name for earlier in found], _RESERVED))
         return tuple(found)
 
     # -- steps ---------------------------------------------------------------------------------------------------------
@@ -314,7 +307,15 @@ STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
 """The field that says what a step does -> how it is read."""
 
 
-def _parameter(name: str, given: PlaybookField, before: list[str]) -> PlaybookParameter:
+def read_parameter(
+    name: str, given: PlaybookField, before: list[str], reserved: Collection[str] = ()
+) -> PlaybookParameter:
+    """Read a parameter of a playbook or state file. Its `check` may read the parameters `before`. Raises UsageError."""
+    if not _VARIABLE.fullmatch(name):
+        hint = "use only lowercase letters, digits and _ in a parameter name"
+        given.refuse(f"{name!r} is not a valid parameter name", hint)
+    if name in (*reserved, "value"):
+        given.refuse(f"the parameter name `{name}` is reserved in expressions", "choose another name")
     fields = given.table(_OF_PARAMETER, "a parameter")
     for needed in ("type", "description"):
         if needed not in fields:

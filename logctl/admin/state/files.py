@@ -18,7 +18,7 @@
     users:
       - {name: payments-app, mechanisms: [SCRAM-SHA-256], password: 'env:PAYMENTS_PASSWORD'}
 
-Services declare further sections (`StateSection`).
+Services declare further sections (`StateSection`). See also `parameters.py` and `foreign_topics.py`.
 
 A kind that `scope` leaves out is open: anything of it may be declared, and nothing undeclared is looked at. Whatever is
 declared must be in its owner's scope and in no other, and is declared once in all files that are read together:
@@ -35,10 +35,11 @@ from logctl.admin.access.acl_rules import Rule, pattern_meant, word_from
 from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.plugins import load, plugins
+from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
+from logctl.admin.state.foreign_topics import ForeignTopics, tool_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.admin.users import MECHANISMS
-from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
 from logctl.common.patterns import matches
 from logctl.security.acl import CLUSTER_NAME
@@ -49,19 +50,6 @@ KINDS: Final = ("topics", "acls", "quotas", "users", *(name for name, section in
 """The sections that are lists, and that a scope can name."""
 _CALLED: Final = {"topics": "topic", "acls": "ACL", "quotas": "quota", "users": "user"}
 _FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", *KINDS, *SECTIONS)))
-
-
-class DeclaredTopic(NamedTuple):
-    """None: not decided here (the cluster's default when it is created). `configs` None: its settings are not
-    managed."""
-
-    name: str
-    partitions: int | None = None
-    replication_factor: int | None = None
-    configs: dict[str, str] | None = None
-
-    def __str__(self) -> str:
-        return self.name
 
 
 class DeclaredUser(NamedTuple):
@@ -148,12 +136,18 @@ class Owner(NamedTuple):
 
 
 class Declared(NamedTuple):
-    """All files together. `sections`: each owner with the kinds that its files have a list of, even an empty one."""
+    """All files together. `sections`: each owner with the kinds that its files have a list of, even an empty one.
+    `warnings`: what the files of other tools declare, and logctl does not carry out."""
 
     items: tuple[Item, ...]
     owners: tuple[Owner, ...]
     files: tuple[str, ...] = ()
     sections: frozenset[tuple[str, str]] = frozenset()
+    warnings: tuple[str, ...] = ()
+
+    @property
+    def topics(self) -> list[DeclaredTopic]:
+        return [item.wanted for item in self.items if isinstance(item.wanted, DeclaredTopic)]
 
     def of(self, kind: str) -> list[Item]:
         return [item for item in self.items if item.kind == kind]
@@ -185,16 +179,38 @@ def thing_of(wanted: object) -> Rule | str:
 # -- reading -----------------------------------------------------------------------------------------------------------
 
 
-def load_state(paths: Iterable[str], *, deletes: bool = False) -> Declared:
+def load_state(paths: Iterable[str], *, deletes: bool = False, parameters: Mapping[str, Any] | None = None) -> Declared:
     """What the files (and those in the folders) declare. `deletes`: undeclared resources are to be deleted. Raises
     UsageError that names file, line and field."""
     files = files_of(paths)
-    documents = [document for file in files for document in read_documents(file)]
-    if not documents:
-        raise UsageError(f"no topics, ACLs or other resources are declared in {', '.join(files)}")
+    documents = list(_documents(files, parameters or {}))
     if deletes:
         _refuse_valueless_sections(documents)
-    return declared_in(documents, files)
+    declared = declared_in(documents, files)
+    if not declared.owners:
+        message = f"no topics, ACLs or other resources are declared in {', '.join(files)}"
+        raise UsageError(message, "; ".join(declared.warnings))
+    return declared
+
+
+def _documents(files: Sequence[str], given: Mapping[str, Any]) -> Iterator[Value]:
+    """Yield the documents of the files. Only a file with a section `parameters` has expressions."""
+    by_file = {file: read_documents(file) for file in files}
+    sections = {
+        file: [section for document in documents if (section := document.pairs().get("parameters"))]
+        for file, documents in by_file.items()
+    }
+    known = {name for file in files for section in sections[file] for name in section.pairs()}
+    if unknown := given.keys() - known:
+        hint = f"valid parameters: {', '.join(sorted(known))}" if known else "declare the name under `parameters`"
+        raise UsageError(f"no state file has the parameter {min(unknown)}", hint)
+    for file, documents in by_file.items():
+        if sections[file]:
+            from logctl.admin.state.parameters import with_parameters
+
+            yield from with_parameters(documents, sections[file], given)
+        else:
+            yield from documents
 
 
 def _refuse_valueless_sections(documents: Iterable[Value]) -> None:
@@ -213,14 +229,21 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declar
     items: list[Item] = []
     scopes: dict[str, list[OwnerScope]] = {}
     sections: set[tuple[str, str]] = set()
+    foreign = ForeignTopics()
     for document in documents:
-        fields = document.fields(_FIELDS, required=("owner",))
+        if tool := tool_of(document):
+            for topic, position in foreign.read(document):
+                _checked(position, CreateTopic(topic.name))
+                items.append(Item("topics", topic, tool, position.where))
+                scopes.setdefault(tool, [])
+            continue
+        fields = document.fields((*_FIELDS, "parameters"), required=("owner",))
         owner = fields["owner"].text()
         scopes.setdefault(owner, []).append(_scope(fields["scope"]) if "scope" in fields else OwnerScope({}))
         items += [Item(kind, wanted, owner, where) for kind, wanted, where in _items(fields)]
         sections.update((owner, kind) for kind in KINDS if kind in fields)
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
-    declared = Declared(tuple(items), owners, tuple(files), frozenset(sections))
+    declared = Declared(tuple(items), owners, tuple(files), frozenset(sections), foreign.warnings)
     _refuse_conflicts(declared)
     return declared
 
@@ -288,22 +311,16 @@ def _rule_pattern(value: Value) -> RulePattern:
 
 
 def _topics(value: Value) -> list[DeclaredTopic]:
-    fields = value.fields(DeclaredTopic._fields, required=("name",))
+    fields = value.fields(("name", "partitions", "replication_factor", "configs"), required=("name",))
     counts = {name: fields[name].whole(1) for name in ("partitions", "replication_factor") if name in fields}
     configs = None
     if "configs" in fields:
-        configs = {name: _setting(name, one) for name, one in fields["configs"].pairs().items()}
+        configs = {
+            name: declared_setting(name, entry.value_text(), entry) for name, entry in fields["configs"].pairs().items()
+        }
     topic = DeclaredTopic(fields["name"].text(), counts.get("partitions"), counts.get("replication_factor"), configs)
     _checked(value, CreateTopic(topic.name))
     return [topic]
-
-
-def _setting(name: str, value: Value) -> str:
-    text = value.value_text()
-    try:
-        return plain_setting(name, text)
-    except UsageError as error:
-        raise value.wrong(error.reason, error.hint) from None
 
 
 def _rules(value: Value) -> list[Rule]:

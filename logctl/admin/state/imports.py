@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.access.acls import Grant
 from logctl.admin.access.quotas import ImportQuotas
 from logctl.admin.access.users import refuse_unreadable
 from logctl.admin.contexts.session import Session
+from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import load
-from logctl.admin.state.files import SECTIONS, Declared, DeclaredTopic, load_state, read_acls, read_quotas
+from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
+from logctl.admin.state.replication import factor_changes
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.client.capabilities import need
@@ -56,17 +59,21 @@ class ApplyFiles(NamedTuple):
     `needs_passwords`: those of services and of users to be created must be readable now."""
 
     paths: tuple[str, ...]
-    delete: bool = False
+    delete: bool
+    parameters: Mapping[str, str]
+    move_limits: MoveLimits
     needs_passwords: bool = True
 
     def check(self) -> None:
         """The files are read once, by `resolve`: one may be stdin."""
+        self.move_limits.check()
 
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
-        declared = load_state(self.paths, deletes=self.delete)
+        declared = load_state(self.paths, deletes=self.delete, parameters=self.parameters)
         _require_apis(session, declared)
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
+        state = state._replace(moves=factor_changes(session, declared.topics, self.move_limits))
         used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
             operations = ServiceOperations([], [], KindPlan([], [], [], [], []))
@@ -98,7 +105,7 @@ def _require_apis(session: Session, declared: Declared) -> None:
 def _undeclared_service_topics(session: Session, declared: Declared) -> dict[str, ServiceTopic]:
     if not declared.scoped("topics"):
         return {}
-    names = {item.wanted.name for item in declared.items if isinstance(item.wanted, DeclaredTopic)}
+    names = {topic.name for topic in declared.topics}
     topics = {topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not topic.is_internal}
     undeclared = [topic for topic in topics - names if declared.claimants("topics", topic)]
     of_applications = {

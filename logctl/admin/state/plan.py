@@ -11,13 +11,13 @@ things are reported as a warning. Inside a declared topic, quota or user, settin
 declared count as undeclared things too. Internal topics are ignored, and so are the undeclared topics of
 services and of Kafka Streams applications, unless a scope has their names.
 
-Order: users, topics, settings, ACLs, quotas and the services' sections come first; then everything that takes away, in
+Order: users, topics, settings, ACLs, quotas, the services' sections and replica moves come first; then all removals, in
 reverse. A gap in access during the change is thereby avoided where the files themselves leave none.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.access import acls, quotas, users
@@ -28,7 +28,9 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, S
 from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
-from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
+from logctl.admin.state.declared_topic import DeclaredTopic
+from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredUser, Item
+from logctl.admin.state.replication import FactorChanges, has_other_factor
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
 from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.wording import counted, listed
@@ -83,6 +85,7 @@ class ApplyState(NamedTuple):
     has_password: Callable[[str, str], None] = lambda user, place: None
     services: ServiceOperations | None = None
     service_topics: Mapping[str, ServiceTopic] = {}
+    moves: FactorChanges | None = None
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -111,7 +114,7 @@ class ApplyState(NamedTuple):
         declared, snapshot = self.declared, snapshot._replace(failures={})
         parts = [
             _users(declared, snapshot),
-            _topics(declared, snapshot, self.service_topics),
+            _topics(declared, snapshot, self.service_topics, self.moves.factors if self.moves else ()),
             _acls(declared, snapshot),
             _quotas(declared, snapshot),
             *of_services,
@@ -121,6 +124,8 @@ class ApplyState(NamedTuple):
             for step in plan.steps:
                 self.has_password(step.arguments["name"], step.arguments["password_from"])
         plans = [plan for part in parts for plan in part.given]
+        if self.moves is not None:
+            plans = self.moves.inserted_into(plans)
         plans += [plan for part in reversed(parts) for plan in part.taken] if self.delete else []
         return self._whole([plan for plan in plans if plan.steps], parts, snapshot)
 
@@ -141,12 +146,14 @@ class ApplyState(NamedTuple):
             steps,
             () if steps else ("the cluster already matches the state files",),
             (
+                *self.declared.warnings,
                 *(warning for part in parts for warning in part.warnings),
                 *dict.fromkeys(warning for plan in plans for warning in plan.warnings),
                 *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
             ),
             snapshot.cluster_id,
             merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
+            tuple(line for plan in plans for line in plan.summary),
         )
 
 
@@ -194,10 +201,16 @@ class _TopicItem(NamedTuple):
 
 
 def _declared_topics(declared: Declared) -> list[_TopicItem]:
-    return [_TopicItem(item.wanted, item.where) for item in declared.items if isinstance(item.wanted, DeclaredTopic)]
+    return [
+        _TopicItem(item.wanted, item.where)
+        for item in declared.items
+        if isinstance(item.wanted, DeclaredTopic) and not item.wanted.is_skipped
+    ]
 
 
-def _topics(declared: Declared, snapshot: Snapshot, service_topics: Mapping[str, ServiceTopic]) -> KindPlan:
+def _topics(
+    declared: Declared, snapshot: Snapshot, service_topics: Mapping[str, ServiceTopic], moved: Collection[str]
+) -> KindPlan:
     part = _part()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
     unverified: list[str] = []
@@ -211,7 +224,7 @@ def _topics(declared: Declared, snapshot: Snapshot, service_topics: Mapping[str,
         elif topic.internal:
             part.refused.append(f"{where}: topic {topic.name} is an internal topic and cannot be declared")
         else:
-            part.refused.extend(_impossible(wanted, topic, where, snapshot))
+            part.refused.extend(_impossible(wanted, topic, where, snapshot, moved))
             if wanted.replication_factor is not None and not topic.replication_factor:
                 unverified.append(topic.name)
             _compare_topic(part, wanted, topic, snapshot)
@@ -220,7 +233,7 @@ def _topics(declared: Declared, snapshot: Snapshot, service_topics: Mapping[str,
             f"the declared replication factor of {listed(unverified)} is neither checked nor applied: "
             "this cluster does not report replicas"
         )
-    names = {item.wanted.name for item in _declared_topics(declared)}
+    names = {topic.name for topic in declared.topics}
     part.warnings.extend(declared.scope_warnings("topics", snapshot.topics))
     scopes = [scope for owner in declared.owners for scope in owner.scopes]
     for name, topic in sorted(snapshot.topics.items()):
@@ -282,7 +295,9 @@ def undeclared_names(
     return tuple(names)
 
 
-def _impossible(wanted: DeclaredTopic, topic: Topic, where: str, snapshot: Snapshot) -> Iterator[str]:
+def _impossible(
+    wanted: DeclaredTopic, topic: Topic, where: str, snapshot: Snapshot, moved: Collection[str]
+) -> Iterator[str]:
     have, factor = len(topic.partitions), topic.replication_factor
     if wanted.partitions is not None and wanted.partitions < have:
         yield (
@@ -290,21 +305,17 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str, snapshot: Snaps
             f"and the file declares {wanted.partitions}: "
             f"partitions can only be added, so declare {have} or more, or make a new topic"
         )
-    if wanted.replication_factor is not None and topic.unequal_replicas:
-        safest = max(wanted.replication_factor, topic.most_replicas)
-        yield (
-            f"{where}: {topic.unequal_replicas}, and the file declares {wanted.replication_factor}: run "
-            f"`logctl topic alter {topic.name} --replication-factor {safest}` first"
-            + (f", and declare {safest}" if safest != wanted.replication_factor else "")
-        )
-    elif factor and wanted.replication_factor not in (None, factor):
-        advice = f"run `logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first, or"
-        if not snapshot.offers_reassignment:
-            advice = "this cluster does not offer reassignments, so"
-        yield (
-            f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: "
-            f"{advice} declare {factor}"
-        )
+    if not has_other_factor(wanted, topic):
+        return
+    present = topic.unequal_replicas or f"topic {topic.name} has replication factor {factor}"
+    difference = f"{where}: {present}, not {wanted.replication_factor}"
+    if not snapshot.offers_reassignment:
+        yield f"{difference}: this cluster does not offer reassignments, so declare {factor}"
+    elif (wanted.replication_factor or 0) > len(snapshot.brokers):
+        running = counted(len(snapshot.brokers), "running broker")
+        yield f"{difference}: the cluster has only {running}, so start more brokers or declare {factor}"
+    elif topic.name not in moved:
+        yield f"{difference}: the topic changed while the plan was made, so repeat the command"
 
 
 def _compare_topic(part: KindPlan, wanted: DeclaredTopic, topic: Topic, snapshot: Snapshot) -> None:

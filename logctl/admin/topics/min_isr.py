@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from logctl.admin.changes.operation import Change
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
@@ -37,3 +38,13 @@ def min_isr_for_checks(cluster: Cluster, topics: Iterable[str], deadline: Deadli
         elif isinstance(error, Unreachable | DeadlineExceeded):
             raise error
     return minimum
+
+
+def planned_min_isr(changes: Iterable[Change]) -> dict[str, int]:
+    """Return the min.insync.replicas that the changes set, by topic."""
+    texts = {
+        change.resource.name: str((change.after or {}).get("configs", {}).get("min.insync.replicas"))
+        for change in changes
+        if change.resource.kind == "topic"
+    }
+    return {name: int(text) for name, text in texts.items() if text.isdecimal()}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from logctl.api.exports import StateExport
 from logctl.api.plans import Plan
-from logctl.api.values import Files
+from logctl.api.values import OMITTED, Files, Names, Settings, Size
 
 
 class StateCommands(StateExport):
@@ -15,6 +15,9 @@ class StateCommands(StateExport):
         files: Files,
         *,
         delete: bool = False,
+        parameters: Settings = OMITTED,
+        throttle: Size | None = None,
+        allow: Names = OMITTED,
     ) -> Plan:
         """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -23,5 +26,9 @@ class StateCommands(StateExport):
         Args:
             files: YAML or JSON files that declare the desired cluster state, or folders of such files; '-' reads stdin.
             delete: Also delete resources that match a state file's `scope` patterns but are in no state file.
+            parameters: Set a parameter of the state files.
+            throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
+                Default: auto, or none if the user may not set throttles.
+            allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
         """
         return self._change("state apply", locals())

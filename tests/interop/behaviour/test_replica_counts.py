@@ -8,7 +8,7 @@ from pathlib import Path
 
 from support.clusters.engine_matrix import BESIDE_OTHER_TESTS, ReferenceClients, only
 from support.command_runner import CommandResult, run_command
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 Logctl = Callable[..., CommandResult]
 Fresh = Callable[[str], str]
@@ -63,10 +63,35 @@ def test_unequal_partitions_are_drift_and_a_health_finding(logctl, fresh, cluste
     logctl("reassign", "move", f"{name}:1", "--to", "2", *BESIDE_OTHER_TESTS, "--allow", "min-isr", "-y")
     assert logctl("topic", "list", name, "-o", "json").json["topics"][0]["replication_factor"] == 1
     state.write_text(f"owner: shop\nscope: {{topics: [{name}]}}\ntopics: [{{name: {name}, replication_factor: 2}}]\n")
-    assert "1 to 2 replicas" in logctl("state", "plan", str(state), "--exit-code", code=1).err
+    assert f"{name}:1" in logctl("state", "plan", str(state), *BESIDE_OTHER_TESTS, "--exit-code", code=3).out
     health = run_command("cluster", "health", "unequal-replicas", "-o", "json", "-b", cluster.bootstrap)
     [reported] = health.json["clusters"]  # the exit code depends on the moves of other tests
     [hint] = [finding["hint"] for finding in reported["findings"] if finding["subject"] == f"topic {name}"]
     logctl(*hint.split("`")[1].split()[1:], *BESIDE_OTHER_TESTS, "-y")
     assert replicas(reference, name) == [2, 2]
     logctl("state", "plan", str(state), "--exit-code")
+
+
+def test_a_state_file_changes_the_factor_with_the_minimum_and_the_partitions(
+    logctl, fresh, reference, tmp_path
+) -> None:
+    name, state = fresh("declared"), tmp_path / "state.yaml"
+    state.write_text(f"""
+parameters: {{factor: {{type: integer, description: Replicas.}}}}
+owner: shop
+topics:
+  - name: {name}
+    partitions: 2
+    replication_factor: ${{factor}}
+    configs: {{min.insync.replicas: "${{(factor + 1) / 2}}"}}
+""")
+    logctl("topic", "create", name, "--replica-assignment", "1", "--config", "min.insync.replicas=1")
+    given = str(state), *BESIDE_OTHER_TESTS, "-p"
+    plan = logctl("state", "plan", *given, "factor=3", "-o", "json").json
+    [move] = [step for step in plan["steps"] if step["action"] == "replicas.move"]
+    assert move["arguments"]["throttle"]
+    assert [step["action"] for step in plan["steps"][-2:]] == ["topic.add_partitions", "config.change"]
+    assert "replication factor 1 and min.insync.replicas=2" not in json.dumps(plan)
+    for factor in (3, 1):
+        logctl("state", "apply", *given, f"factor={factor}", "-y")
+        settles(lambda: replicas(reference, name), [factor, factor])

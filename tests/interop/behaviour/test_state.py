@@ -126,7 +126,7 @@ def test_what_state_cannot_change_is_refused_with_what_to_do(logctl: Logctl, tea
     fewer = file_of(team, tmp_path, f"- {{name: {name}, partitions: 1}}\n- {{name: {team}.new}}\n")
     assert "partitions can only be added" in logctl("state", "apply", fewer, code=1).err
     other = file_of(team, tmp_path, f"- {{name: {name}, replication_factor: 2}}\n")
-    assert "run `logctl topic alter " in logctl("state", "apply", other, code=1).err
+    assert "has only 1 running broker" in logctl("state", "apply", other, code=1).err
     assert f"{team}.new" not in topics(logctl)
     misspelt = file_of(team, tmp_path, f"- {{name: {name}, configs: {{retention.sm: 1}}}}\n")
     doubted = logctl("state", "apply", misspelt, code=1)

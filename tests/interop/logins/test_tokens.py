@@ -34,6 +34,11 @@ def test_a_token_logs_in_as_its_owner_until_it_is_expired(broker, java, tmp_path
     assert java.ask({"bootstrap.servers": broker.address("SASL_PLAINTEXT"), **login}) == {"topics": ["of-ann"]}
     broker.logctl(user(broker, "ann"), "token", "expire", token, code=5)
     broker.logctl(user(broker, "ann"), "token", "expire", token, "-y")
+    broker.logctl(user(broker, "ann"), "token", "expire", token, "--if-exists")
+    assert (
+        "already exists"
+        in broker.logctl(user(broker, "ann"), "token", "create", str(tmp_path / "job"), "--if-not-exists").err
+    )
     assert broker.topics(login) is None
 
 

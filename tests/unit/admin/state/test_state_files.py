@@ -10,9 +10,9 @@ import pytest
 from logctl.admin.access.acl_rules import Rule
 from logctl.admin.access.quotas import Quota, Subject
 from logctl.admin.changes.documents import documents_in, files_of
+from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import (
     Declared,
-    DeclaredTopic,
     DeclaredUser,
     declared_in,
     load_state,

@@ -65,7 +65,7 @@ KINDS = (
     Kind("plan.txt", "logctl_plan: 1\ntitle: größer\n", lambda path: read_plan(read_text(path), path).title, "größer"),
     Kind(
         "state.yaml", 'owner: Müller\ntopics:\n- name: pay\n  partitions: "3"\n  configs: {retention.ms: "60000"}\n',
-        lambda path: [(item.owner, *item.wanted) for item in load_state([path]).items],
+        lambda path: [(item.owner, *item.wanted[:4]) for item in load_state([path]).items],
         [("Müller", "pay", 3, None, {"retention.ms": "60000"})],
     ),
     Kind(

@@ -1,0 +1,92 @@
+"""Plans the reassignment that gives existing topics their declared replication factors."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from logctl.admin.changes.history import INTERRUPTED, UNKNOWN
+from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
+from logctl.admin.contexts.session import Session
+from logctl.admin.moves.facts import facts_of, with_min_isr
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.journalled import reassignments_of
+from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.reassign import Reassign
+from logctl.admin.state.declared_topic import DeclaredTopic
+from logctl.admin.topics.min_isr import planned_min_isr
+
+
+def has_other_factor(wanted: DeclaredTopic, topic: Topic) -> bool:
+    """Return whether a partition is known to have another number of replicas than declared."""
+    if wanted.replication_factor is None or not topic.replication_factor:
+        return False
+    return {topic.replication_factor, topic.most_replicas} != {wanted.replication_factor}
+
+
+class FactorChanges(NamedTuple):
+    """A reassignment with its own snapshot, because a move needs all topics, disks and write rates."""
+
+    factors: dict[str, int]
+    limits: MoveLimits
+    snapshot: Snapshot
+
+    def inserted_into(self, plans: Sequence[Plan]) -> list[Plan]:
+        """Return the plans with the move, which takes long and so comes as late as possible.
+
+        Two changes of a moved topic follow the move: a higher min.insync.replicas would block writes until then, and
+        new partitions get as many replicas as the existing partitions. Raises Declined if a safety check fails."""
+        minimums = {name: count for plan in plans for name, count in planned_min_isr(plan.changes).items()}
+        move = Reassign(MoveGoal(factors=self.factors), self.limits).plan(with_min_isr(self.snapshot, minimums))
+        earlier = [plan for plan in plans if not self._follows_move(plan)]
+        return [*earlier, move, *map(_stopped_by_failures, filter(self._follows_move, plans))]
+
+    def _follows_move(self, plan: Plan) -> bool:
+        changes = [
+            change
+            for change in plan.changes
+            if change.resource.kind == "topic" and change.resource.name in self.factors
+        ]
+        present = facts_of(self.snapshot).min_isr
+        raises_minimum = any(minimum > present.get(name, 1) for name, minimum in planned_min_isr(changes).items())
+        return raises_minimum or any("partitions" in (change.after or {}) for change in changes)
+
+
+def _stopped_by_failures(plan: Plan) -> Plan:
+    """Mark safe steps as disruptive: the executor does not start a disruptive step after a failed step."""
+    return plan._replace(steps=tuple(step._replace(risk=max(step.risk, Risk.DISRUPTIVE)) for step in plan.steps))
+
+
+def factor_changes(session: Session, declared: Sequence[DeclaredTopic], limits: MoveLimits) -> FactorChanges | None:
+    """Read what the move needs; None if all topics have their replication factors."""
+    factors = {topic.name: topic.replication_factor for topic in declared if topic.replication_factor}
+    if not factors:
+        return None
+    seen = observe(session, SnapshotRequest(tuple(factors)))
+    unfinished = _interrupted_topics(session) if any(topic.leaving for topic in seen.topics.values()) else set()
+    moved = [
+        wanted
+        for wanted in declared
+        if wanted.name in seen.topics
+        and (wanted.name in unfinished or has_other_factor(wanted, seen.topics[wanted.name]))
+    ]
+    if not (moved and seen.offers_reassignment):
+        return None
+    rates = [topic.throttle_bytes_per_s for topic in moved if topic.throttle_bytes_per_s]
+    if rates and limits.is_default:
+        limits = limits._replace(bytes_per_s=min(rates), adapts=False, is_default=False)
+    limits = limits._replace(at_once=min((topic.batch for topic in moved if topic.batch), default=None))
+    snapshot = observe(session, Reassign(None, limits).wants())
+    return FactorChanges({topic.name: factors[topic.name] for topic in moved}, limits, snapshot)
+
+
+def _interrupted_topics(session: Session) -> set[str]:
+    """Return the topics whose replication factor the last reassignment was changing when it was interrupted."""
+    return {
+        topic
+        for record in reassignments_of(session.cluster, session.deadline)[-1:]
+        if record.state in (INTERRUPTED, UNKNOWN)
+        for step in record.document["steps"]
+        for topic in step["arguments"].get("factor_topics", ())
+    }
