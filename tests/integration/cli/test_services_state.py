@@ -254,9 +254,9 @@ def service_topics(logctl):
 
 def test_state_files_include_the_topics_of_services_only_by_name(logctl, service_topics):
     for scope, expected in ((["held-*"], []), (service_topics, service_topics)):
-        plan = state(logctl, "plan", {"scope": {"topics": scope}, "topics": []}, "--delete").out
+        plan = state(logctl, "plan", {"scope": {"topics": scope}, "topics": []}, "--delete", "-o", "json").out
         exported = logctl("state", "export", "--owner", "shop", *(f"--topic={name}" for name in scope)).out
-        assert [name for name in service_topics if f"delete topic {name}" in plan] == expected
+        assert [change["name"] for change in json.loads(plan)["changes"] if change["after"] is None] == expected
         assert [topic["name"] for topic in yaml.safe_load(exported)["topics"]] == expected
 
 

@@ -337,8 +337,8 @@ def test_topics_are_deleted_by_name_pattern_and_expression(
     names = [f"{base}-{letter}" for letter in "abcde"]
     logctl("topic", "create", *names)
     preview = logctl("topic", "delete", "--matching", f"{base}-[ab]", "--dry-run").out
-    assert f"delete topic {names[0]}, its 1 partition" in preview
-    assert f"delete topic {names[1]}, its 1 partition" in preview
+    assert [name for name in names if f"topic {name}" in preview] == names[:2]
+    assert "delete these 2 topics and every record in them" in preview
     assert "add -y" in logctl("topic", "delete", "--matching", f"{base}-[ab]", code=5).err
     logctl("topic", "delete", "--matching", f"{base}-[ab]", names[2], "-y")
     assert [name for name in names if name in reference.admin.list_topics()] == names[3:]
