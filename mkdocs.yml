@@ -43,6 +43,7 @@ nav:
           - guides/playbooks.md
           - guides/python.md
           - guides/state-files.md
+          - guides/rules.md
           - guides/testing.md
       - Running clusters:
           - guides/clusters.md

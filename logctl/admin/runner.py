@@ -20,7 +20,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, raise_refusal
-from logctl.admin.changes.guard import Facts, GuardDecision, GuardVerdict, rule
+from logctl.admin.changes.guard import (
+    Facts,
+    GuardDecision,
+    GuardVerdict,
+    RulesCheck,
+    broken_rules_text,
+    rule,
+    rules_refusal,
+)
 from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -29,6 +37,7 @@ from logctl.admin.changes.state_check import Remaining, remaining, vanished_warn
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import ResourceKind, load, service_commands
+from logctl.admin.rules.applicable import ruling_contexts
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, StalePlan, Unreachable, UsageError
@@ -102,11 +111,13 @@ class ChangeRun:
         session = self.session
         if session.deadline.cancelled:
             raise Cancelled("the operation was cancelled; nothing was changed")
+        decision = GuardDecision(GuardVerdict.GO)
         if self.plan.steps:
-            refuse(self.guard_decision(answer._replace(can_ask=False)))
+            decision = self.guard_decision(answer._replace(can_ask=False))
+        refuse(decision)
         if self._was_asked:
             session.deadline.renew()  # the time that the operator took for the answer does not count
-        recorder = self._recorder()
+        recorder = self._recorder(decision.broken_rules)
         if recorder is None:
             yield Unjournalled(
                 "LOGCTL_JOURNAL=off: this change is not in the audit journal, and cannot be resumed or undone"
@@ -140,8 +151,11 @@ class ChangeRun:
         """Stop as soon as possible."""
         self.session.deadline.cancel()
 
-    def _recorder(self) -> Recorder | None:
+    def _recorder(self, broken_rules: tuple[str, ...]) -> Recorder | None:
         if os.environ.get("LOGCTL_JOURNAL", "").lower() in ("off", "no", "0"):
+            if broken_rules:
+                message = "the rules cannot be overridden without the audit journal, which keeps the reason"
+                raise Declined(message, "unset LOGCTL_JOURNAL")
             return None
         from logctl.admin.changes.journal import Invocation, Journal
 
@@ -154,6 +168,8 @@ class ChangeRun:
             undoes=self.origin.undoes,
             part_of=self.origin.part_of,
             brokers=session.cluster.some_addresses(),
+            override_reason=target.override_rules,
+            broken_rules=broken_rules,
         )
         if self.origin.resumes is not None:
             return Journal().resume(self.origin.resumes, circumstances)
@@ -287,7 +303,34 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     default cluster."""
     if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
-    return rule(plan, facts(session.guard, session.context, session.expected_cluster_id, answer))
+    known = facts(session.guard, session.context, session.expected_cluster_id, answer)
+    return rule(plan, known._replace(rules=_rules_check(session, plan)))
+
+
+def check_rules(session: Session, plan: Plan) -> None:
+    """Raise Declined if the site's rules would refuse the plan. This is the part of the guard that a dry run has."""
+    if plan.steps and (refusal := rules_refusal(plan, _rules_check(session, plan))):
+        refuse(refusal)
+
+
+def _rules_check(session: Session, plan: Plan) -> RulesCheck:
+    """Check the plan against the rules as their files are now, and warn of overridden rules."""
+    broken: list[str] = []
+    for context in ruling_contexts(session, plan.cluster_id):
+        from logctl.admin.rules.rules_file import read_rules
+        from logctl.admin.rules.violations import broken_rules
+
+        try:
+            rules = read_rules(context.rules_path)
+        except UsageError as error:
+            message = f"the rules of context {context.name} cannot be used: {error.message}"
+            return RulesCheck(fault=UsageError(message, error.hint))
+        # The session's time may have run out while the operator read the preview.
+        broken += broken_rules(rules, plan, session.until(Deadline(session.timeout_s, whole=session.deadline)))
+    checked = RulesCheck(tuple(dict.fromkeys(broken)), override=session.target.override_rules)
+    if checked.broken and checked.override:
+        session.cluster.warn_operator(f"overriding the rules: {broken_rules_text(checked.broken)}")
+    return checked
 
 
 def _changes_named_service(session: Session, plan: Plan) -> bool:

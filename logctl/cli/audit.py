@@ -8,7 +8,16 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from logctl.admin.changes.consequence import consequences_cell
-from logctl.admin.changes.listing import LISTED, UNNAMED, OfJournal, ShownPlan, listed, plan_text, shown
+from logctl.admin.changes.listing import (
+    LISTED,
+    UNNAMED,
+    OfJournal,
+    ShownPlan,
+    listed,
+    override_reasons,
+    plan_text,
+    shown,
+)
 from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
@@ -67,6 +76,7 @@ SHOWN = Listing(
             plain("CHANGED-AT", "changed_at"),
             Column("CHANGES", lambda plan: ", ".join(f"{one['kind']} {one['name']}" for one in plan["changes"])),
             Column("REMAINING", lambda plan: consequences_cell(plan["remaining"])),
+            Column("OVERRIDES", override_reasons),
         ),
     ),
     OfJournal,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
@@ -13,7 +14,7 @@ from logctl.admin.contexts.context_listing import LISTED, ListedContext, TestedB
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import add_group, local_listing
+from logctl.cli.shell.command import add_group, local_listing, required
 from logctl.cli.shell.options import DEFAULT_TIMEOUT, Timeout
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -36,6 +37,10 @@ _Guard = Annotated[
         help="Protect the context's cluster: 'confirm' asks before a change, 'type-name' asks for the resource's "
         "name before a risky change, and 'read-only' refuses all changes.",
     ),
+]
+_Rules = Annotated[
+    str | None,
+    typer.Option("--rules", metavar="FILE", help="File of protected resources and conditions on topics."),
 ]
 _ClusterId = Annotated[
     str | None,
@@ -100,6 +105,7 @@ def register(app: typer.Typer) -> None:
 
 
 class ShownContext(ListedContext):
+    rules: Annotated[str | None, "path of the file with the site's rules"]
     command_config: Annotated[str | None, "file of client properties; the context's own properties override the file"]
     properties: Annotated[dict[str, str], "client properties; for a secret, only its source, such as env:VAR"]
     nodes: Annotated[list[str], "names of the cluster's machines that this context lists for SSH access"]
@@ -133,6 +139,7 @@ SHOWN: Final = Listing(
         plain("NODES", "nodes", wide=True),
         Column("NODE-FIELDS", lambda item: json.dumps(item["node_fields"], ensure_ascii=False), wide=True),
         LISTED.columns[-1],  # the columns of CSV keep their places
+        plain("RULES", "rules", wide=True),
     ),
 )
 TESTED: Final = Listing(
@@ -188,8 +195,11 @@ def show_command(_: None, name: MaybeName = None) -> View:
     properties = {key: shown(key, value) for key, value in context.properties.items()}
     more = {"command_config": command_config_of(context), "properties": properties, "nodes": list(context.nodes)}
     nodes = merged_fields(context)
-    view = SHOWN.view([{**context_item(context, contexts), **more, "node_fields": nodes}])
-    lines = [line for node, fields in nodes.items() for line in _node_lines(node, fields)]
+    view = SHOWN.view(
+        [{**context_item(context, contexts), **more, "node_fields": nodes, "rules": context.rules_path or None}]
+    )
+    lines = [f"rules: {context.rules_path}"] if context.rules else []
+    lines += [line for node, fields in nodes.items() for line in _node_lines(node, fields)]
     return view._replace(footnotes=[f"route: {context.route_options}", *lines] if context.route_options else lines)
 
 
@@ -259,6 +269,7 @@ def add_command(
         typer.Option("--colour", "--color", metavar="COLOUR", help="Colour in which the context's name is shown."),
     ] = None,
     guard: _Guard = "none",
+    rules: _Rules = None,
     ssh: _Ssh = None,
     proxy: _Proxy = None,
     proxy_password: _ProxyPassword = None,
@@ -279,6 +290,9 @@ def add_command(
 
     context = made(name, bootstrap, properties or (), command_config, cluster_id, colour, guard)
     context = with_route(context, ssh, proxy, proxy_password, mappings or ())
+    if rules is not None:
+        context = context._replace(rules=os.path.abspath(os.path.expanduser(required(rules, "--rules names no file"))))
+    _check_rules(context)
     with changing() as held:
         if name in held[0].contexts and not replace:
             raise UsageError(f"context {name} already exists", "add --replace to overwrite the existing context")
@@ -293,6 +307,17 @@ def add_command(
     output.note(f"added context {name}" + (", which is now the current context" if use else ""))
     if context.route_options:
         output.note(f"next: check the route to each broker with `logctl context test {name}`")
+
+
+def _check_rules(context: Context) -> None:
+    """Read the context's rules file, if any, and print what the file holds. Raises UsageError."""
+    if context.rules:
+        from logctl.admin.rules.rules_file import read_rules
+        from logctl.admin.wording import counted
+
+        protected, conditions = read_rules(context.rules_path)
+        counts = f"{counted(len(protected), 'protection')} and {counted(len(conditions), 'condition')} on topics"
+        output.note(f"the rules in {context.rules_path} have {counts}")
 
 
 def _warnings(context: Context, before: Context | None) -> Iterator[str]:
@@ -314,6 +339,8 @@ def _warnings(context: Context, before: Context | None) -> Iterator[str]:
         )
     if before.guard != "none" and context.guard == "none":
         yield f"context {name} no longer has the guard {before.guard}; to keep it, add --guard {before.guard}"
+    if before.rules and not context.rules:
+        yield f"context {name} no longer has rules; to keep them, add --rules {before.rules_path}"
     has_lost_tunnel = (before.ssh or before.proxy) and not (context.ssh or context.proxy)
     if has_lost_tunnel or (before.address_map and not context.route_options):
         yield f"context {name} now connects directly; to keep its route, add {before.route_options}"
@@ -367,6 +394,7 @@ def try_command(
     from logctl.cli.shell.session import connected
 
     found = _name_or_current(name or chosen_target().context, load())
+    _check_rules(load().named(found))
     with connected(ClusterTarget(context=found), timeout) as session:
         session.cluster.checks_mappings = False  # each wrong mapping is listed below
         item = _tested(session)

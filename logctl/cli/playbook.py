@@ -21,6 +21,7 @@ from logctl.cli.shell.command import (
     required,
 )
 from logctl.cli.shell.exits import Exit
+from logctl.common.errors import Declined
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import ClusterTarget, Session
@@ -151,13 +152,14 @@ def lint(
 def plan(session: Session, name: Name = None, parameters: Parameters = None) -> View:
     """Show what each step of a playbook would do, given the steps before it. Nothing is changed.
 
-    Exits with 1 if a step would be refused.
+    Exits with 1 if a step would be refused, and with 5 if a step breaks the context's rules.
 
     \b
     Example:
       logctl playbook plan raise-replication-factor -p topic=orders
     """
     from logctl.admin.playbooks.launch import plan_run
+    from logctl.admin.runner import check_rules
     from logctl.cli.shell.playbook_run import show_consequences
 
     playbook = _open(name)
@@ -169,6 +171,11 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
         cluster_id=planned.cluster_id,
         warnings=planned.whole().document_warnings(),
     )
+    try:
+        check_rules(session, planned.whole())
+    except Declined as refusal:
+        output.warn(refusal.message)
+        return view._replace(code=Exit.DECLINED)
     return view._replace(code=Exit.REFUSED if planned.refusals else Exit.DONE)
 
 
@@ -243,7 +250,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
         back = with_consequences(plan_rollback(session, playbook, record), session)
         show_plan(back, "take back", verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
         if call.flags.dry_run:
-            return _dry(back, call)
+            return _dry(session, back, call, "take back")
         whole = back.whole("take back")
         if whole.steps:
             confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
@@ -378,7 +385,7 @@ def _carry_out(
     show_plan(planned, verbose=call.flags.verbose, is_confirmed=_is_confirmed(call, session))
     raise_first_refusal(planned)
     if call.flags.dry_run:
-        return _dry(planned, call)
+        return _dry(session, planned, call)
     if whole.steps:
         confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
     session.deadline.renew()
@@ -396,7 +403,10 @@ def _is_confirmed(call: CommonOptions, session: Session) -> bool:
     return not flags.dry_run and (flags.confirmed is not None or (flags.yes and session.guard != TYPE_NAME))
 
 
-def _dry(planned: PlaybookPlan, call: CommonOptions) -> int:
+def _dry(session: Session, planned: PlaybookPlan, call: CommonOptions, verb: str = "run") -> int:
+    from logctl.admin.runner import check_rules
+
+    check_rules(session, planned.whole(verb))
     output.note("nothing was changed: this was a dry run")
     return Exit.CHANGES if call.flags.exit_code and planned.whole().steps else Exit.DONE
 

@@ -9,6 +9,9 @@
 The name is the resource's, or the context's where a plan changes several resources. `--confirm NAME` stands for -y
 everywhere, and a wrong NAME is refused everywhere: a script that means another cluster or topic is stopped. With
 LOGCTL_READ_ONLY=1, and on a cluster whose id is not the one that the context expects, every change is refused.
+
+A change that breaks the site's rules (admin/rules) is refused unless a reason overrides the rules. The reason replaces
+no confirmation, and does not help while the rules cannot be read.
 """
 
 from __future__ import annotations
@@ -19,12 +22,14 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource
+from logctl.common.errors import LogctlError
 
 NONE: Final = "none"
 CONFIRM: Final = "confirm"
 TYPE_NAME: Final = "type-name"
 READ_ONLY: Final = "read-only"
 LEVELS: Final = (NONE, CONFIRM, TYPE_NAME, READ_ONLY)
+_RULES_SHOWN: Final = 5
 
 
 class GuardVerdict(Enum):
@@ -35,12 +40,23 @@ class GuardVerdict(Enum):
 
 
 class GuardDecision(NamedTuple):
-    """The verdict; `sentence` and `hint` of a refusal; `name`: what must be typed where the verdict is ASK_NAME."""
+    """The verdict; `sentence` and `hint` of a refusal; `name`: what must be typed where the verdict is ASK_NAME.
+    `broken_rules`: the rules that cause the refusal, or that are overridden."""
 
     verdict: GuardVerdict
     sentence: str = ""
     hint: str = ""
     name: str = ""
+    broken_rules: tuple[str, ...] = ()
+
+
+class RulesCheck(NamedTuple):
+    """The result of checking a plan against the site's rules. `broken`: a sentence for each broken rule. `fault`: why
+    the rules cannot be read. `override`: the operator's reason for an exception."""
+
+    broken: tuple[str, ...] = ()
+    fault: LogctlError | None = None
+    override: str | None = None
 
 
 class Facts(NamedTuple):
@@ -58,13 +74,36 @@ class Facts(NamedTuple):
     interactive: bool = False
     read_only: bool = False
     expected_cluster_id: str | None = None
+    rules: RulesCheck = RulesCheck()
 
 
 def rule(plan: Plan, facts: Facts) -> GuardDecision:
     """Decide whether the plan may run, needs a confirmation, or is refused."""
-    refusal = _forbidden(plan, facts)
-    if refusal is not None:
-        return refusal
+    refusal = _forbidden(plan, facts) or rules_refusal(plan, facts.rules)
+    return refusal or _confirmation_needed(plan, facts)._replace(broken_rules=facts.rules.broken)
+
+
+def rules_refusal(plan: Plan, rules: RulesCheck) -> GuardDecision | None:
+    """Return the refusal that follows from the site's rules, if any."""
+    if rules.fault is not None:
+        hint = "; ".join(filter(None, (rules.fault.hint, "changes are refused until the rules file is repaired")))
+        return GuardDecision(GuardVerdict.REFUSE, f"cannot {plan.title}: {rules.fault.message}", hint)
+    if not rules.broken or rules.override:
+        return None
+    hint = "for an exception, make the change with --override-rules REASON; the audit journal keeps the reason"
+    if all(step.action == "group.read" for step in plan.steps):
+        hint = "read with another group, or without a group"
+    sentence = f"cannot {plan.title}: {broken_rules_text(rules.broken)}"
+    return GuardDecision(GuardVerdict.REFUSE, sentence, hint, broken_rules=rules.broken)
+
+
+def broken_rules_text(broken: tuple[str, ...]) -> str:
+    """Join the first few sentences, and count the others."""
+    more = len(broken) - _RULES_SHOWN
+    return "; ".join(broken[:_RULES_SHOWN]) + (f"; and {more:,} more" if more > 0 else "")
+
+
+def _confirmation_needed(plan: Plan, facts: Facts) -> GuardDecision:
     name = name_of(plan, facts.context)
     if facts.confirmed is not None:
         return GuardDecision(GuardVerdict.GO) if facts.confirmed == name else _wrong_name(plan, facts.confirmed, name)

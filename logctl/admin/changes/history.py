@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.journal import Journal
@@ -11,6 +11,9 @@ from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.listing import RulesOverride
 
 DONE: Final = "done"
 PARTLY: Final = "partly done"
@@ -66,6 +69,7 @@ class JournalledPlan:
         self.running = False
         self.undone_by: str | None = None
         self.undone_whole = False
+        self.overrides = _overrides(planned)
 
     @property
     def title(self) -> str:
@@ -131,6 +135,7 @@ class JournalledPlan:
 
     def _on_resumed(self, entry: Mapping[str, Any]) -> None:
         self.resumed_by.append(entry["by"])
+        self.overrides += _overrides(entry)
         self.outcome, self.error, self.remaining = None, "", []
 
     def _on_begun(self, entry: Mapping[str, Any]) -> None:
@@ -162,6 +167,11 @@ class JournalledPlan:
     def _on_ended(self, entry: Mapping[str, Any]) -> None:
         self.outcome = str(entry["outcome"])
         self.error = (entry.get("error") or {}).get("message", "")
+
+
+def _overrides(entry: Mapping[str, Any]) -> list[RulesOverride]:
+    reason = entry.get("override_reason")
+    return [{"by": entry["by"], "reason": reason, "broken_rules": entry["broken_rules"]}] if reason else []
 
 
 class History(NamedTuple):

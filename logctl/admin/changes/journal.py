@@ -61,6 +61,7 @@ class Invocation(NamedTuple):
     `command`: its words ('logctl topic create'). `context`, `bootstrap`, `command_config`: how the cluster was reached.
     `undoes`: the id of the plan that this one takes back. `part_of`: the playbook's run and its step, as 'ID:STEP'.
     `brokers`: the addresses of the cluster's brokers, because the change may stop the broker at `bootstrap`.
+    `override_reason`: why the operator has overridden the site's rules, of which the plan breaks `broken_rules`.
     """
 
     command: str = ""
@@ -70,6 +71,8 @@ class Invocation(NamedTuple):
     undoes: str | None = None
     part_of: str | None = None
     brokers: str = ""
+    override_reason: str | None = None
+    broken_rules: tuple[str, ...] = ()
 
 
 class Journal:

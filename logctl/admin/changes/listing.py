@@ -17,6 +17,12 @@ if TYPE_CHECKING:
 UNNAMED: Final = "no plan id was given"
 
 
+class RulesOverride(TypedDict):
+    by: Annotated[str, "user@host that gave the reason"]
+    reason: str
+    broken_rules: Annotated[list[str], "each resource with the rule that the change broke"]
+
+
 class ListedPlan(TypedDict):
     name: Annotated[str, "id of the change plan in the audit journal; ids sort by time"]
     at: Annotated[str, "when the change was planned: ISO 8601, UTC"]
@@ -33,6 +39,7 @@ class ListedPlan(TypedDict):
     cluster_id: str | None
     undoes: Annotated[str | None, "id of the plan that this plan undoes"]
     undone_by: Annotated[str | None, "id of the plan that undid this plan"]
+    overrides: Annotated[list[RulesOverride], "the overrides of the site's rules, at the start and at each resume"]
 
 
 class ShownStep(TypedDict):
@@ -69,6 +76,11 @@ class OfJournal(TypedDict):
     damaged_lines: Annotated[int, "number of unreadable lines in the audit journal, as after a crash"]
 
 
+def override_reasons(plan: Mapping[str, Any]) -> str | None:
+    """Return the reasons of the plan's overrides as one cell. A dashboard recording of an older release has none."""
+    return "; ".join(entry["reason"] for entry in plan.get("overrides", ())) or None
+
+
 LISTED = Listing(
     "plans",
     ListedPlan,
@@ -84,6 +96,7 @@ LISTED = Listing(
         plain("UNDOES", "undoes", wide=True),
         plain("UNDONE-BY", "undone_by", wide=True),
         plain("BOOTSTRAP", "bootstrap", wide=True),
+        Column("OVERRIDES", override_reasons, wide=True),
     ),
     also=OfJournal,
 )
@@ -102,6 +115,7 @@ def listed(record: JournalledPlan) -> ListedPlan:
         "cluster_id": record.cluster_id,
         "undoes": record.undoes,
         "undone_by": record.undone_by,
+        "overrides": record.overrides,
     }
 
 
@@ -156,9 +170,15 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequen
         f"{plan['name']}  {plan['title']}: {plan['state']}",
         f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} on {target}",
         *(f"resumed by {user}" for user in plan["resumed_by"]),
+        *(line for entry in plan.get("overrides", ()) for line in _override_lines(entry)),
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),
         *([f"error: {plan['error']}"] if plan["error"] else []),
         *(f"remained: {entry['message']}; {entry['advice']}".removesuffix("; ") for entry in plan.get("remaining", ())),
     ]
     return "".join(f"{neutral(line)}\n" for line in lines) + history_text(changes, table)
+
+
+def _override_lines(override: RulesOverride) -> list[str]:
+    heading = f"rules overridden by {override['by']}: {override['reason']}"
+    return [heading, *(f"  {sentence}" for sentence in override["broken_rules"] or ["no rule was broken"])]

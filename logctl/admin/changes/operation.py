@@ -67,7 +67,8 @@ class Plan(NamedTuple):
     steps together amount to, where that is not plain from them. `consequences`: None until they were computed for a
     preview; they hold current figures, so a plan that is read from a file gets new ones. `services`: the URLs of the
     services that it was planned against, and `service_ids` their identities. `aims`: what the operator asked
-    for, by kind of resource, as JSON data for that kind's `check_aim`."""
+    for, by kind of resource, as JSON data for that kind's `check_aim`. `stage_ends`: in the plan of a whole playbook,
+    the number of steps up to the end of each of its changes."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -81,6 +82,7 @@ class Plan(NamedTuple):
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     aims: Mapping[str, Any] = MappingProxyType({})
+    stage_ends: tuple[int, ...] = ()
 
     @property
     def risk(self) -> Risk:

@@ -115,6 +115,8 @@ class _Reader:
         choices = self._fields[field]
         if not text and field in ("ssh", "proxy"):
             raise self._wrong(node, f"{name}.{field} is empty", "give a value, or remove the field to connect directly")
+        if not text and field == "rules":
+            raise self._wrong(node, f"{name}.{field} is empty", "name the rules file, or remove the field")
         if field == "proxy":  # here, so that no command shows a URL with a password
             from logctl.security.proxy_tunnel import parse_proxy_url
 

@@ -11,6 +11,7 @@
         cluster_id: 4L6g3nShT-eMCtK--X86sw         # another cluster at the address is not changed
         colour: red                                # of the name, where it is shown
         guard: type-name                           # none, confirm, type-name, read-only
+        rules: /etc/logctl/prod-rules.yaml         # the site's rules (admin/rules)
         nodes: {kafka-1: {host: 10.0.0.1}}         # the machines of its nodes (inventory.py)
         ssh: ops@bastion                           # or `proxy`; also `address_map` (routes.py)
 
@@ -58,6 +59,12 @@ class Context(NamedTuple):
     proxy: str | None = None
     proxy_password: str | None = None
     address_map: Mapping[str, str] = {}
+    rules: str | None = None
+
+    @property
+    def rules_path(self) -> str:
+        """Return the path of the rules file, or ''. A relative path starts at the folder of the contexts file."""
+        return str(path().parent / os.path.expanduser(self.rules)) if self.rules else ""
 
     @property
     def route_options(self) -> str:
@@ -80,6 +87,7 @@ _KNOWN: Final[dict[str, tuple[str, ...]]] = {
     "proxy": (),
     "proxy_password": (),
     "address_map": (),
+    "rules": (),
 }
 
 

@@ -97,6 +97,10 @@ class Session(NamedTuple):
         while self.services:
             self.services.popitem()[1].close()
 
+    def overriding(self, reason: str | None) -> Session:
+        """Return the same session with a reason to override the site's rules, or with none. Raises UsageError."""
+        return self._replace(target=self.target.overriding(reason))
+
     def until(self, deadline: Deadline) -> Session:
         """Return the same session with another deadline."""
         return self._replace(deadline=deadline)

@@ -43,7 +43,8 @@ class ClusterTarget(NamedTuple):
     """The cluster that the flags name, and how to connect to it; None where not given. `services`: the URLs of its
     HTTP services, by name (services.py). `broker_optional`: the command can work with a service alone.
     `is_temporary`: a demo or a rehearsal, which must not reach the services that the environment names.
-    `is_mirror_side`: one of a command's two clusters, to which neither -X nor the environment's services apply."""
+    `is_mirror_side`: one of a command's two clusters, to which neither -X nor the environment's services apply.
+    `override_rules`: the reason for which changes may break the site's rules."""
 
     bootstrap: str | None = None
     context: str | None = None
@@ -53,6 +54,15 @@ class ClusterTarget(NamedTuple):
     broker_optional: bool = False
     is_temporary: bool = False
     is_mirror_side: bool = False
+    override_rules: str | None = None
+
+    def overriding(self, reason: str | None) -> ClusterTarget:
+        """Return the target with a reason to override the site's rules, or with none. Raises UsageError."""
+        if reason is not None and (not reason.strip() or reason.startswith("-")):
+            hint = "say why the exception is needed, as in 'OPS-123: the topic is retired'"
+            raise UsageError(f"an override of the rules needs a reason, not {reason!r}", hint)
+        return self._replace(override_rules=reason)
+
     secrets: Sequence[tuple[str, Secret]] = ()
     """Further properties, which a program gives as values. No suggested command line repeats them."""
 
@@ -216,13 +226,13 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     flags = properties.from_flags(target.properties, target.secrets)
     file, warnings = properties.from_file(target.command_config) if target.command_config else ([], [])
     context = load().named(target.context) if target.context else None
-    is_default = context is None and not (target.bootstrap or _address_in(flags) or _address_in(file))
+    is_default = context is None and not (target.bootstrap or address_in(flags) or address_in(file))
     if is_default:
         contexts = load()
         context = contexts.named(contexts.current) if contexts.current else None
     given, more_warnings = of_context(context) if context is not None else ([], [])
     named = target.bootstrap
-    if not named and context is not None and not _address_in(flags):
+    if not named and context is not None and not address_in(flags):
         named = context.bootstrap_servers
     elif context is not None and named and named == os.environ.get(BOOTSTRAP_VARIABLE):
         own = parse_addresses(context.bootstrap_servers or named)
@@ -230,7 +240,7 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
             warnings.append(f"{BOOTSTRAP_VARIABLE}={named} replaces the address of context {context.name}")
     known = properties.assemble([*given, *file, *flags], ask, [*more_warnings, *warnings], named or "")
     addresses = parse_addresses(known.bootstrap_servers) if known.bootstrap_servers else []
-    is_listed = context is not None and bool(context.nodes) and not (target.bootstrap or _address_in(flags))
+    is_listed = context is not None and bool(context.nodes) and not (target.bootstrap or address_in(flags))
     settings = ConnectionSettings(
         addresses, known.client_id, known.access(), context, known.protocol, known.warnings, is_default
     )
@@ -254,7 +264,8 @@ def of_context(context: Context) -> tuple[list[Given], list[str]]:
     return [*file, *own], [*warnings, *more_warnings]
 
 
-def _address_in(given: Sequence[Given]) -> str:
+def address_in(given: Sequence[Given]) -> str:
+    """Return the bootstrap servers that the properties name, or ''."""
     named = [one.value for one in given if one.name in ("bootstrap.servers", "metadata.broker.list")]
     return named[-1] if named else ""
 

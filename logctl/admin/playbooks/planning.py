@@ -9,6 +9,7 @@ risk. A wrong argument, host or expression is refused wherever it stands.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import accumulate
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence
@@ -109,7 +110,8 @@ class PlaybookPlan(NamedTuple):
         steps += [Step("playbook", one.title, {}, one.risk) for one in self.steps if one.state in (LATER, REMOTE)]
         changes = tuple(change for plan in plans for change in plan.changes)
         title = f"{verb} playbook {self.playbook.name}"
-        return Plan(title, changes, tuple(steps), (), self.warnings, self.cluster_id, consequences=self.consequences)
+        whole = Plan(title, changes, tuple(steps), (), self.warnings, self.cluster_id, consequences=self.consequences)
+        return whole._replace(stage_ends=tuple(accumulate(len(plan.steps) for plan in plans)))
 
 
 class PlaybookPlanner:

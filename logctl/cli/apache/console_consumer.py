@@ -243,7 +243,7 @@ def _open(session: Session, group: str | None, consumer: Consumer) -> Callable[[
     from logctl.cli.shell.confirm import check_allowed
 
     check_stdout_open(group)
-    check_allowed(session, "group.read", f"read topics as a member of group {group}")
+    check_allowed(session, "group.read", f"read topics as a member of group {group}", group=group)
     consumer.waits_for_partitions = True
     reader = GroupReader(session.cluster, group, consumer, session.timeout_s, sys.stdout.flush)
     reader.open(session.deadline)

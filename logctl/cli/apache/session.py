@@ -101,11 +101,12 @@ def change(session: Session, name: str, arguments: Mapping[str, Any], *, dry: bo
 
 def carry_out(session: Session, operation: Operation | Unresolved, command: str, *, dry: bool = False) -> ChangeRun:
     """Plan an operation and carry it out. `command`: the words for the journal. `dry`: only check it."""
-    from logctl.admin.runner import Confirmation, Origin, plan_change
+    from logctl.admin.runner import Confirmation, Origin, check_rules, plan_change
 
     run = plan_change(session, operation, Origin(command))
     if dry:
         run.validate()
+        check_rules(session, run.plan)
         show_consequences(run)
     elif run.plan.steps:
         for _ in run.events(Confirmation(yes=True)):

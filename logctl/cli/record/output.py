@@ -146,7 +146,7 @@ def consume_for(
     from logctl.cli.shell.confirm import check_allowed
 
     check_stdout_open(group)
-    check_allowed(session, "group.read", f"read topics as a member of group {group}")
+    check_allowed(session, "group.read", f"read topics as a member of group {group}", group=group)
     consumer = Consumer(session.cluster, topics, options)
     consumer.waits_for_partitions = options.stop is None
     reader = GroupReader(session.cluster, group, consumer, session.timeout_s, output.flush)

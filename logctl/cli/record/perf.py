@@ -192,12 +192,15 @@ def _existing(session: Session, topic: str, mode: Mode, load: Load, yes: bool) -
 @contextmanager
 def _made(session: Session, partitions: int, replication_factor: int | None, keep: bool) -> Iterator[str]:
     """A topic that is made here and deleted at the end."""
+    from logctl.admin.rules.applicable import ruling_contexts
     from logctl.admin.topics.changes import CreateTopic, DeleteTopics
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
 
     name = f"logctl-perf-{os.urandom(4).hex()}"
     flags = ChangeFlags(yes=True, confirmed=name)
+    if not keep and ruling_contexts(session, session.cluster.refresh(session.deadline).cluster_id):
+        session = session.overriding("the temporary topic of `logctl record perf`")
     change(session, CreateTopic(name, partitions, replication_factor), flags)
     try:
         yield name

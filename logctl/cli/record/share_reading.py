@@ -127,7 +127,9 @@ class ShareReading:
         """Read until the options or a signal end the run. Raises the errors of the consumer and of the output."""
         session, consumer = self._session, self._consumer
         check_stdout_open(consumer.group)
-        check_allowed(session, "group.read", f"read topics as a member of share group {consumer.group}")
+        check_allowed(
+            session, "group.read", f"read topics as a member of share group {consumer.group}", group=consumer.group
+        )
         self._partitions = consumer.check(session.deadline)
         notes = self._start_notes()
         if self._output.is_unconfirmed:

@@ -16,7 +16,7 @@ from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.changes.preview import note_sentences, preview, service_lines
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
-from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change, plan_or_continue, resume_plan
+from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change, plan_or_continue, resume_plan
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.confirm import confirm, confirm_plan, warn_of
@@ -146,11 +146,13 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
     if is_document or not _shares_destination():
         warn_of(run.plan)
     if is_document:
+        check_rules(run.session, run.plan)
         max_values = OUTPUT_VALUES_MAX if flags.form is Format.JSON else VALUES_MAX
         write_document(run.plan.without_implied_changes().document(), flags.form, max_values)
     else:
         output.write(preview(run.plan, verbose=flags.verbose).text(output.as_table, output.terminal_width()))
         output.flush()
+        check_rules(run.session, run.plan)
     output.note("nothing was changed: this was a dry run")
     return Exit.CHANGES if flags.exit_code and run.plan.steps else Exit.DONE
 

@@ -80,6 +80,7 @@ _FOLLOWING: Final[Flags] = {
     "form": (options.Output, Format.TABLE),
     "yes": (options.Yes, False),
     "confirm": (options.Confirm, None),
+    "override_rules": (options.OverrideRules, None),
     "dry_run": (options.DryRun, False),
     "verbose": (options.Verbose, False),
     "exit_code": (options.ExitCode, False),
@@ -375,7 +376,7 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         if not bootstrap:
             hint = "start a node with `logctl up`, or name a cluster with -b"
             raise UsageError(f"no broker runs in the data folder {data}", hint)
-    return target._replace(
+    return target.overriding(common.get("override_rules"))._replace(
         bootstrap=bootstrap,
         services={name: url for name in KINDS if (url := common.get(f"{name}_url"))},
         broker_optional=common["broker_optional"],

@@ -58,10 +58,10 @@ def approved(question: str, on: str) -> bool:
     return ask_line(f"{neutral(question)} [y/N]{_on(on)} ").lower() in ("y", "yes")
 
 
-def check_allowed(session: Session, action: str, what: str) -> None:
+def check_allowed(session: Session, action: str, what: str, **arguments: str) -> None:
     """Raise Declined if the guard forbids a write that has no plan, such as producing records or committing offsets."""
     session.cluster.refresh(session.deadline)
-    plan = Plan(what, steps=(Step(action, what, {}),), cluster_id=session.cluster.cluster_id)
+    plan = Plan(what, steps=(Step(action, what, arguments),), cluster_id=session.cluster.cluster_id)
     refuse(guard_decision(session, plan, Confirmation(yes=True)))
 
 

@@ -82,6 +82,10 @@ Confirm = Annotated[
         "changes need --confirm instead of -y if the context was saved with `--guard type-name`.",
     ),
 ]
+OverrideRules = Annotated[
+    str | None,
+    typer.Option("--override-rules", metavar="REASON", help="Break the context's rules; the journal keeps REASON."),
+]
 Columns = Annotated[
     str | None, typer.Option("--columns", metavar="TITLE,...", help="Show only these columns, in this order.")
 ]

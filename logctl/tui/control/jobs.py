@@ -142,6 +142,7 @@ class Job:
         self._changed = changed
         self._session: Session | None = None
         self._answer: Confirmation | None = None
+        self._override_reason: str | None = None
         self._typed: str | None = None
         self._is_cancelled = False
         self._failures: list[ItemFailed] = []
@@ -157,6 +158,12 @@ class Job:
         """The operator agrees, with the typed name where one is asked for."""
         if self.state is JobState.READY:
             self._answer = Confirmation(yes=True, name=name)
+            self._answered.set()
+
+    def override(self, reason: str) -> None:
+        """Plan again with a reason to override the site's rules. The new plan needs its own confirmation."""
+        if self.state is JobState.READY:
+            self._override_reason, self._answer = reason, Confirmation()
             self._answered.set()
 
     def type(self, text: str) -> None:
@@ -278,6 +285,10 @@ class Job:
             self._follow_moves(run, session)
         answer = Confirmation() if isinstance(run, ChecklistRun) and run.only_reads else self._confirmation(run)
         session.deadline.renew()
+        if self._override_reason != session.target.override_rules:
+            self._enter(JobState.PLANNING)
+            self._plan_and_run(session.overriding(self._override_reason))
+            return
         self.confirmed_s = time.monotonic()
         self._enter(JobState.RUNNING)
         for event in run.events(answer):

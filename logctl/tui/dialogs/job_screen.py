@@ -110,6 +110,7 @@ class JobScreen(PanelScreen):
         self._mouse_down_s = -inf
         self._is_composed = False
         self._is_verbose = False
+        self._asks_reason = False
 
     def compose(self) -> ComposeResult:
         for button in self._buttons:
@@ -176,6 +177,8 @@ class JobScreen(PanelScreen):
     def _prompt_lines(self) -> list[Line]:
         if self._problem_text:
             return [[(self._problem_text, ALERT)]]
+        if self._asks_reason:
+            return [[("type the reason for overriding the rules; the audit journal keeps it", f"{WARNING} {STRONG}")]]
         asks_name = self._shown_state is JobState.READY and self._name_to_type
         prompt = f"type the name '{self._name_to_type}' to go ahead with the change"
         return [[(prompt, f"{WARNING} {STRONG}")]] if asks_name else []
@@ -216,7 +219,7 @@ class JobScreen(PanelScreen):
     @property
     def _takes_text(self) -> bool:
         state = self._shown_state
-        return state is JobState.ASKING or (state is JobState.READY and bool(self._name_to_type))
+        return state is JobState.ASKING or (state is JobState.READY and (self._asks_reason or bool(self._name_to_type)))
 
     def _keys(self) -> list[PanelKey]:
         """The keys of the state on the screen, the default first: a key never confirms what is not shown yet."""
@@ -224,13 +227,15 @@ class JobScreen(PanelScreen):
         edit = [PanelKey("e", "edit", self._edit)] if job.edit is not None else []
         cancel = PanelKey("esc", "cancel", self._cancel)
         if self._takes_text:
-            return [PanelKey("enter", "go ahead", self._answering(self._submit)), cancel]
+            return [
+                PanelKey("enter", "review" if self._asks_reason else "go ahead", self._answering(self._submit)),
+                cancel,
+            ]
         if state is JobState.READY:
-            return (
-                [cancel._replace(label="back")]
-                if refusal_of(job)
-                else [PanelKey("y", "go ahead", self._answering(job.go)), *edit, cancel]
-            )
+            if not refusal_of(job):
+                return [PanelKey("y", "go ahead", self._answering(job.go)), *edit, cancel]
+            override = [*edit, PanelKey("o", "override", self._ask_reason)]
+            return [cancel._replace(label="back"), *(override if job.decision and job.decision.broken_rules else ())]
         if state is JobState.APPROVING:
             answers = [
                 PanelKey("y", "approve", self._answering(partial(job.type, "yes"))),
@@ -304,10 +309,19 @@ class JobScreen(PanelScreen):
         if event.value and self._problem_text:
             self._show_problem("")
 
+    def _ask_reason(self) -> None:
+        self._asks_reason = True
+        self.refresh_job()
+
     def _submit(self) -> None:
         text, name = self._answer.value, self._name_to_type
         if self._shown_state is JobState.ASKING:
             self.job.type(text)
+        elif self._asks_reason:
+            if not text.strip():
+                return
+            self._asks_reason = False
+            self.job.override(text)
         elif text in (name, neutral(name)):
             self.job.go(name)
         else:

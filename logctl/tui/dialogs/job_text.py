@@ -31,6 +31,8 @@ def refusal_of(job: Job) -> str:
     """Why the guard does not let the job run; empty where it may."""
     if job.decision is None or job.decision.verdict is not GuardVerdict.REFUSE:
         return ""
+    if job.decision.broken_rules:
+        return "the change breaks the rules of this context"
     return job.cluster.refusal or job.decision.sentence
 
 
@@ -66,6 +68,7 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     results = [line for line in job.lines[:] if not _repeats_error(job, line)]
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
+        [[(sentence, ALERT)] for sentence in job.decision.broken_rules] if job.decision and refusal_of(job) else (),
         styled_lines(shown.consequences if shown and not has_results else (), width, job.cluster.advice),
         _progress_grid(job, width) if is_moving else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),

@@ -148,3 +148,26 @@ def test_a_context_that_does_not_answer_is_named_and_the_cluster_stays(node):
             dash.press("j", "enter")
             dash.wait_for("refusing: no broker could be reached")
             assert dash.text().split()[0] == node.address
+
+
+def test_a_rule_refuses_a_change_until_a_reason_is_typed(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    (tmp_path / "rules.yaml").write_text("protected: [{topics: ledger, message: Ask finance.}]")
+    run("context", "add", "ruled", "-b", node.address, "--rules", str(tmp_path / "rules.yaml"))
+    run("topic", "create", "ledger", "-C", "ruled")
+    with dashboard(node.address, "topics", context="ruled", size=(80, 24)) as dash:
+        dash.wait_for("ledger")
+        dash.press("/")
+        dash.type("ledger")
+        dash.press("enter", "ctrl+d")
+        dash.wait_for("enter review")
+        dash.press("enter")
+        assert "Ask finance." in dash.wait_for("o override")
+        dash.press("y", "o")
+        dash.wait_for("type the reason")
+        dash.type("retired")
+        dash.press("enter")
+        assert "overriding the rules" in dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_for("topic delete: done")
+    assert ": retired" in run_command("audit", "show", "last").out

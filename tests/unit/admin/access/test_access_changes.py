@@ -12,7 +12,7 @@ from logctl.admin.access.access_changes import AclTransition
 from logctl.admin.access.access_settings import AuthorizerSettings
 from logctl.admin.access.acl_rules import CLUSTER_NAME, OPERATIONS, Rule, code_of, entry_of
 from logctl.admin.changes.consequence import Severity
-from logctl.admin.consequences.acls import access_rows, kept_by_cluster
+from logctl.admin.consequences.acls import _own_losses, access_rows, kept_by_cluster
 from logctl.security.acl_index import AclIndex
 
 USERS = ("User:ann", "User:bob")
@@ -150,3 +150,11 @@ def test_a_host_that_no_client_matches_gives_nothing_and_still_closes_the_topic(
 def test_many_rows_are_summed_up_and_stay_in_the_fields():
     _, *gained = rows([], [rule(f"allow u{number} read orders") for number in range(30)])
     assert (len(gained), sum(len(row.fields["changes"]) for row in gained)) == (9, 30)
+
+
+def test_the_operators_own_loss_names_each_resource_once():
+    own, settings = rule("allow ann all orders"), AuthorizerSettings()
+    changes = AclTransition([own, rule("allow bob read orders")], [], [own], settings).changes()
+    assert len(changes) > 1
+    [loss] = _own_losses(changes, "User:ann", settings)
+    assert loss.message == "you (User:ann) lose all operations on topic orders"

@@ -1,0 +1,1 @@
+"""A site's rules: protected resources, and conditions on topics."""

@@ -1,0 +1,172 @@
+"""Judges the change of a topic by a condition.
+
+A topic that met the condition, or did not exist, must meet it afterwards. A topic that broke the condition before is
+judged by each clause of `a && b`: the clause must hold afterwards, or read only values that stay, or read a number that
+moves towards a value for which the clause holds. So an old topic can be repaired in steps, but not be made worse.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.listings.setting_values import readable_value
+from logctl.admin.playbooks.expressions import Expression, FaultyExpression, expression
+from logctl.common.errors import LogctlError, UsageError
+
+TopicValues = Mapping[str, Any]
+"""A topic's name, internal, partitions and replication_factor, and the text of each effective setting by its name.
+An unknown value is absent."""
+
+UNLIMITED: Final = 2**63 - 1
+_SAMPLE: Final = {"name": "orders", "internal": False, "partitions": 1, "replication_factor": 1}
+_SETTING_FIELDS: Final = {
+    "retention_ms": "retention.ms",
+    "retention_bytes": "retention.bytes",
+    "min_insync_replicas": "min.insync.replicas",
+    "cleanup_policy": "cleanup.policy",
+    "tiered": "remote.storage.enable",
+}
+_FIELDS: Final = (*_SAMPLE, *_SETTING_FIELDS, "configs")
+_TOKEN: Final = re.compile(r"""//.*|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|&&|\|\||\w+|\S""")
+_SETTING: Final = re.compile(r"""configs\s*\[\s*['"]([\w.]+)['"]\s*\]""")
+
+
+class TopicCondition(NamedTuple):
+    """An entry of `topics`. `where`: FILE:LINE."""
+
+    require: Expression
+    when: Expression | None
+    message: str
+    where: str
+
+    def objection(self, before: TopicValues | None, after: TopicValues) -> str:
+        """Return why the change is refused, as words that follow the topic's name; '' if the change is allowed."""
+        known = {**(before or {}), **after}
+        names = _inputs(f"{self.require.text}\n{self.when.text if self.when else ''}", known)
+        if before is not None and all(before.get(name) == after.get(name) for name in names):
+            return ""
+        try:
+            if not self._is_broken(after):
+                return ""
+            clauses = _clauses(self.require.text)
+            if before and self._is_broken(before) and all(_is_no_worse(clause, before, after) for clause in clauses):
+                return ""
+        except LogctlError as error:
+            if unknown := [name for name in names if name not in after]:
+                return f"cannot be checked, because the cluster does not report its {', '.join(unknown)}"
+            return f"cannot be checked ({error.message.removeprefix(': ')})"
+        shown = [
+            _value_text(name, after[name]) for name in _inputs(self.require.text, {}) if name in after.keys() - {"name"}
+        ]
+        return f"would have {', '.join(shown)}" if shown else "is not allowed"
+
+    def _is_broken(self, topic: TopicValues) -> bool:
+        return (self.when is None or _holds(self.when, topic)) and not _holds(self.require, topic)
+
+
+def checked_expression(text: str) -> Expression:
+    """Compile a condition, and try each clause on a sample topic. Raises UsageError or FaultyExpression."""
+    compiled = expression(text)
+    hint = f"a rule reads the variable topic, with the fields {', '.join(_FIELDS)}"
+    for name in sorted(compiled.names - {"topic"}):
+        raise UsageError(f"there is no variable {name}", hint)
+    tokens = _TOKEN.findall(text)
+    for owner, dot, field in zip(tokens, tokens[1:], tokens[2:], strict=False):
+        if (owner, dot) == ("topic", ".") and field not in _FIELDS:
+            raise UsageError(f"a topic has no field {field}", hint)
+    quoted = (token[1:-1] for token in tokens if token[0] in "'\"")
+    sample = dict.fromkeys((*quoted, *_SETTING_FIELDS.values()), "1") | _SAMPLE
+    for clause in _clauses(text):
+        try:
+            _holds(clause, sample)
+        except FaultyExpression:
+            raise
+        except LogctlError:
+            continue  # the values of a real topic may fit
+    return compiled
+
+
+def _holds(condition: Expression, topic: TopicValues) -> bool:
+    configs = {name: value for name, value in topic.items() if name not in _SAMPLE}
+    for name in ("retention.ms", "retention.bytes"):
+        # -1 would pass every upper limit. A condition that compares the setting with -1 or 0 expects the -1.
+        expects_sign = re.search(rf"""{name}['"\])\s]*[=!<>]+\s*['"]?(-1|0)\b""", condition.text)
+        if (_whole_number(configs.get(name)) or 0) < 0 and not expects_sign:
+            configs[name] = str(UNLIMITED)
+    fields = {name: topic[name] for name in _SAMPLE if name in topic}
+    fields |= {field: _typed(field, configs[name]) for field, name in _SETTING_FIELDS.items() if name in configs}
+    return condition.truth({"topic": {"tiered": False, **fields, "configs": configs}})
+
+
+def _typed(field: str, text: str) -> object:
+    if field == "tiered":
+        return text.lower() == "true"
+    return ",".join(sorted(text.replace(" ", "").split(","))) if field == "cleanup_policy" else _whole_number(text)
+
+
+def _whole_number(value: object) -> int | None:
+    """Return the value as an integer, or None for any other value."""
+    try:
+        return int(str(value))
+    except ValueError:
+        return None
+
+
+def magnitude(value: object) -> int | None:
+    """Return a number for comparisons, in which a negative value stands for no limit."""
+    number = _whole_number(value)
+    return UNLIMITED if number is not None and number < 0 else number
+
+
+def _inputs(text: str, topic: TopicValues) -> list[str]:
+    """Return the names of the values that an expression reads. A computed key may read any setting of the topic."""
+    words = [token.strip("'\"") for token in _TOKEN.findall(text)]
+    settings = _SETTING.findall(text)
+    if words.count("configs") > len(settings):
+        settings += [word for word in words if word in topic] or list(topic)
+    fields = [_SETTING_FIELDS.get(word, word) for word in words if word in _FIELDS and word != "configs"]
+    return list(dict.fromkeys((*fields, *settings)))
+
+
+def _clauses(text: str) -> Iterator[Expression]:
+    """Yield the operands of the outermost `&&`, or else the whole expression."""
+    depth = 0
+    ends: list[int] = []
+    for token in _TOKEN.finditer(text):
+        depth += (token[0] in "([{") - (token[0] in ")]}")
+        if depth == 0 and token[0] in ("||", "?"):
+            ends.clear()
+            break
+        if depth == 0 and token[0] == "&&":
+            ends.append(token.start())
+    for begin, end in zip((0, *(end + len("&&") for end in ends)), (*ends, len(text)), strict=True):
+        yield expression(text[begin:end].strip())
+
+
+def _is_no_worse(clause: Expression, before: TopicValues, after: TopicValues) -> bool:
+    changed = [name for name in _inputs(clause.text, after) if before.get(name) != after.get(name)]
+    if not changed or _holds(clause, after):
+        return True
+    return not _holds(clause, before) and all(_approaches(clause, name, before, after) for name in changed)
+
+
+def _approaches(clause: Expression, name: str, before: TopicValues, after: TopicValues) -> bool:
+    """Return whether the clause would hold if the number moved further in the same direction."""
+    old, new = magnitude(before.get(name)), magnitude(after.get(name))
+    if old is None or new is None:
+        return False
+    further = {new + (1 << bits) if new > old else new >> bits for bits in range(48)}
+    return any(
+        _holds(clause, {**after, name: number if name in _SAMPLE else str(number)})
+        for number in sorted(further)
+        if 0 < number < UNLIMITED
+    )
+
+
+def _value_text(name: str, value: object) -> str:
+    if name in _SAMPLE:
+        return f"{name.replace('_', ' ')} {value}"
+    readable = readable_value(name, str(value))
+    return f"{name}={value}" + (f" ({readable})" if readable else "")

@@ -1,0 +1,88 @@
+"""Reads a rules file. An unknown or empty field is an error, because a misspelt rule would protect nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.documents import Value, read_documents
+from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.rules.conditions import TopicCondition, checked_expression
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.patterns import checked_patterns, matches_either_reading
+
+_KINDS: Final = {f"{kind}s": kind for kind in ("topic", "group", "user", "subject", "connector")}
+_SECTIONS: Final = ("protected", "topics")
+
+
+class ProtectedResources(NamedTuple):
+    """An entry of `protected`. `patterns`: shell patterns by kind of resource. `where`: FILE:LINE."""
+
+    patterns: Mapping[str, list[str]]
+    only_deletion: bool
+    message: str
+    where: str
+
+    def covers(self, kind: str, name: str) -> bool:
+        return matches_either_reading(name, self.patterns.get(kind, ()))
+
+
+class SiteRules(NamedTuple):
+    protected: list[ProtectedResources]
+    conditions: list[TopicCondition]
+
+
+def read_rules(path: str) -> SiteRules:
+    """Read and check all documents of the file. Raises UsageError with the line and the field."""
+    rules = SiteRules([], [])
+    documents = [document.fields(_SECTIONS, restricting=_SECTIONS) for document in read_documents(path)]
+    if not any(documents):
+        raise UsageError(f"{path} is empty", "write `protected: []` for a file without rules")
+    for sections in documents:
+        if "protected" in sections:
+            rules.protected.extend(map(_protected, sections["protected"].each()))
+        if "topics" in sections:
+            rules.conditions.extend(map(_condition, sections["topics"].each()))
+    return rules
+
+
+def _protected(entry: Value) -> ProtectedResources:
+    fields = entry.fields((*_KINDS, "against", "message"), ("message",), (*_KINDS, "against"))
+    patterns = {kind: _patterns(fields[name], kind) for name, kind in _KINDS.items() if name in fields}
+    if not patterns:
+        raise entry.wrong("no resource is named", f"add at least one of the fields {', '.join(_KINDS)}")
+    against = fields["against"].text() if "against" in fields else "changes"
+    if against not in ("changes", "deletion"):
+        raise fields["against"].wrong(f"{against!r} must be changes or deletion")
+    return ProtectedResources(patterns, against == "deletion", _message(fields["message"]), entry.where)
+
+
+def _patterns(value: Value, kind: str) -> list[str]:
+    patterns = [text.strip() for text in value.texts()]
+    for pattern in patterns:
+        if (kind == "topic" or not value.is_list) and ("," in pattern or " " in pattern):
+            raise value.wrong(f"{pattern!r} looks like several names", "write a list, as in [orders, 'payments-*']")
+    try:
+        # 'db.*' is accepted, and protects what it matches as a shell pattern or as a regular expression.
+        checked_patterns([pattern.replace(".*", "*") for pattern in patterns], (), kind)
+    except UsageError as error:
+        raise value.wrong(error.message, error.hint) from None
+    return [pattern.removeprefix("User:") for pattern in patterns] if kind == "user" else patterns
+
+
+def _condition(entry: Value) -> TopicCondition:
+    fields = entry.fields(("require", "when", "message"), ("require", "message"), ("when",))
+    when = _expression(fields["when"]) if "when" in fields else None
+    return TopicCondition(_expression(fields["require"]), when, _message(fields["message"]), entry.where)
+
+
+def _expression(value: Value) -> Expression:
+    text = value.text().strip()
+    try:
+        return checked_expression(text)
+    except LogctlError as error:
+        raise value.wrong(error.message.removeprefix(": "), error.hint) from None
+
+
+def _message(value: Value) -> str:
+    return " ".join(value.text().split())

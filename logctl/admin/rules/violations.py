@@ -1,0 +1,46 @@
+"""Finds the rules that a plan breaks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.contexts.session import Session
+from logctl.admin.rules.affected import AffectedResource, affected_by_step, affected_by_transition
+from logctl.admin.rules.rules_file import SiteRules
+from logctl.admin.rules.topic_forecast import TopicForecast
+
+
+def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
+    """Return a sentence for each resource and rule that the plan breaks. Each stage of a playbook's plan is judged by
+    itself, as it will be when it runs. Raises the errors of reading topics."""
+    forecast = TopicForecast(session, plan.steps)
+    absent = {(kind, name) for (kind, name), before, _ in plan.changes if before is None}
+    sentences: list[str] = []
+    for steps in _stages(plan):
+        transitions = forecast.advance(steps)
+        affected = [resource for step in steps for resource in affected_by_step(step)]
+        affected += [resource for transition in transitions for resource in affected_by_transition(transition)]
+        existing = [entry for entry in affected if not (entry.may_create and (entry.kind, entry.name) in absent)]
+        absent -= {(entry.kind, entry.name) for entry in affected if entry.may_create}
+        sentences += _of_protected(rules, existing)
+        sentences += [
+            f"topic {after['name']} {objection}: {condition.message} ({condition.where})"
+            for before, after, _ in transitions
+            for condition in rules.conditions
+            if (objection := condition.objection(before, after))
+        ]
+    return list(dict.fromkeys(sentences))
+
+
+def _stages(plan: Plan) -> list[Sequence[Step]]:
+    return [plan.steps[begin:end] for begin, end in pairwise((0, *plan.stage_ends, len(plan.steps))) if begin < end]
+
+
+def _of_protected(rules: SiteRules, affected: Iterable[AffectedResource]) -> Iterator[str]:
+    for kind, name, is_deletion, _ in affected:
+        for entry in rules.protected:
+            if (is_deletion or not entry.only_deletion) and entry.covers(kind, name):
+                against = " against the deletion of its data" if entry.only_deletion else ""
+                yield f"{kind} {name} is protected{against}: {entry.message} ({entry.where})"

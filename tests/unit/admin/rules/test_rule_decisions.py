@@ -1,0 +1,100 @@
+"""Rules files, conditions and protected resources, without a cluster."""
+
+from __future__ import annotations
+
+from itertools import product
+
+import pytest
+
+from logctl.admin.changes.operation import Step
+from logctl.admin.rules import topic_forecast
+from logctl.admin.rules.affected import affected_by_step, affected_by_transition
+from logctl.admin.rules.conditions import TopicCondition, checked_expression
+from logctl.admin.rules.rules_file import read_rules
+from logctl.common.errors import UsageError
+
+
+def objection(text, before, after):
+    return TopicCondition(checked_expression(text), None, "", "").objection(before, after)
+
+
+def test_a_topic_may_improve_in_steps_but_never_get_worse():
+    text = "topic.replication_factor >= 3 && topic.retention_ms <= 30"
+    shapes = list(product((1, 2, 3, 4), (10, 30, 60, 90, -1)))
+    for old, new in product(shapes, shapes):
+        before, after = ({"replication_factor": factor, "retention.ms": str(ms)} for factor, ms in (old, new))
+        is_allowed = new[0] >= min(3, old[0]) and new[1] % 1000 <= max(30, old[1] % 1000)
+        assert (not objection(text, before, after)) == is_allowed, (old, new)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "topic.retention_ms <= to_ms('30d')",
+        "topic.retention_ms != -1",
+        "topic.retention_ms > 0",
+        "int(topic.configs['retention.ms']) < 100",
+        "topic.configs['retention.ms'] != '-1'",
+        "topic.retention_bytes != -1 || topic.retention_ms < 100",
+    ],
+)
+def test_unlimited_retention_breaks_each_spelling_of_a_limit(text):
+    assert "retention.ms=-1" in objection(text, None, {"retention.ms": "-1", "retention.bytes": "-1"})
+    assert not objection(text, None, {"retention.ms": "5", "retention.bytes": "-1"})
+
+
+def test_an_unknown_value_refuses_only_the_changes_that_depend_on_it():
+    text = "topic.replication_factor >= 3"
+    assert "does not report its replication_factor" in objection(text, None, {"partitions": 1})
+    assert not objection(text, {"partitions": 1}, {"partitions": 2})
+
+
+@pytest.mark.parametrize(
+    ("text", "fault"),
+    [
+        ("# nothing", "is empty"),
+        ("protected:", "a value is missing"),
+        ("protect: []", "no such field"),
+        ("protected: [{message: m}]", "no resource is named"),
+        ("protected: [{topics: a}]", "message is missing"),
+        ("protected: [{topics: '^a.+$', message: m}]", "regular expression"),
+        ("protected: [{groups: 'a, b', message: m}]", "several names"),
+        ("protected: [{topics: a, against: all, message: m}]", "changes or deletion"),
+        ("topics: [{require: topic.replicas > 1, message: m}]", "no field replicas"),
+        ("topics: [{require: partitions > 1, message: m}]", "no variable partitions"),
+        ("topics: [{require: topic.partitions, message: m}]", "neither true nor false"),
+        ("topics: [{require: topic.retention_ms < '30d', message: m}]", "cannot be evaluated"),
+        ("topics: [{require: topic.name.matches('*a'), message: m}]", "cannot be evaluated"),
+        ("topics:\n- message: m\n  require: !topic.internal && true", "rules.yaml"),
+        ("topics:\n- message: m\n  require: ! topic.internal", "rules.yaml"),
+    ],
+)
+def test_a_rule_that_would_not_work_is_an_error(tmp_path, text, fault):
+    (tmp_path / "rules.yaml").write_text(text)
+    with pytest.raises(UsageError, match=fault):
+        read_rules(str(tmp_path / "rules.yaml"))
+
+
+@pytest.mark.parametrize(
+    ("action", "arguments", "expected"),
+    [
+        ("partition.elect", {"kind": "unclean", "partitions": [["a", 0]]}, [("topic", "a", True)]),
+        ("partition.elect", {"kind": "preferred", "partitions": [["a", 0]]}, []),
+        ("tier.configure", {"kind": "topic", "name": "a", "changes": {"x": "1"}}, [("topic", "a", False)]),
+        ("group.set_offsets", {"group": "g", "offsets": [["a", 0, None]]}, [("group", "g", True)]),
+        ("acl.revoke", {"rules": [{"principal": "User:u", "permission": "allow"}]}, [("user", "u", False)]),
+        ("acl.grant", {"rules": [{"principal": "User:u", "permission": "allow"}]}, []),
+        ("registry.mode", {"subject": None}, []),
+    ],
+)
+def test_steps_affect_the_resources_of_their_arguments(action, arguments, expected):
+    assert [entry[:3] for entry in affected_by_step(Step(action, "", arguments))] == expected
+
+
+@pytest.mark.parametrize(("replicas", "factors"), [([4, 5], []), ([1, 2, 3], []), ([1], [1])])
+def test_only_a_move_that_drops_replicas_affects_a_topic(monkeypatch, replicas, factors):
+    topics = {"a": topic_forecast._ForecastTopic("a", 2, {0: 2, 1: 2}, {})}
+    monkeypatch.setattr(topic_forecast, "_observed", lambda session, names: topics)
+    steps = [Step("replicas.move", "", {"partitions": [["a", 1, replicas]]})]
+    transitions = topic_forecast.TopicForecast(None, steps).advance(steps)
+    assert [entry.after["replication_factor"] for entry in transitions if [*affected_by_transition(entry)]] == factors
