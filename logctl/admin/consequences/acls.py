@@ -281,14 +281,15 @@ def _own_losses(
         message = f"you may lose your own access: {_row_text(locking[:1], None)}; your login's principal is unknown"
         yield warning("own-access-lost", message, advice, principal=None, locks_out=True)
     elif operator is not None and losses and operator not in (settings.super_users or ()):
-        conditions = (
-            (loss.outcome.if_open, loss.outcome.host, loss.outcome.except_hosts) for loss in locking or losses
-        )
-        is_certain = (None, ANYWHERE, ()) in conditions
+        is_certain = any(map(_is_unconditional, locking or losses))
         ordered = [*locking, *(loss for loss in losses if loss not in locking)]
-        access = _lost_access_text(ordered)
+        access = _lost_access_text([loss for loss in ordered if _is_unconditional(loss) or not is_certain])
         message = f"you ({operator}) {'lose' if is_certain else 'may lose'} {access}"
         yield warning("own-access-lost", message, advice, principal=operator, locks_out=bool(locking))
+
+
+def _is_unconditional(change: AccessChange) -> bool:
+    return (change.outcome.if_open, change.outcome.host, change.outcome.except_hosts) == (None, ANYWHERE, ())
 
 
 def _lost_access_text(losses: Sequence[AccessChange]) -> str:

@@ -153,8 +153,8 @@ def test_many_rows_are_summed_up_and_stay_in_the_fields():
 
 
 def test_the_operators_own_loss_names_each_resource_once():
-    own, settings = rule("allow ann all orders"), AuthorizerSettings()
+    own, settings = rule("allow ann all orders"), AuthorizerSettings(allow_without_acl=None)
     changes = AclTransition([own, rule("allow bob read orders")], [], [own], settings).changes()
     assert len(changes) > 1
     [loss] = _own_losses(changes, "User:ann", settings)
-    assert loss.message == "you (User:ann) lose all operations on topic orders"
+    assert loss.message == "you (User:ann) lose all operations but create, topic deletion on topic orders"
