@@ -93,6 +93,8 @@ def rules_refusal(plan: Plan, rules: RulesCheck) -> GuardDecision | None:
     hint = "for an exception, make the change with --override-rules REASON; the audit journal keeps the reason"
     if all(step.action == "group.read" for step in plan.steps):
         hint = "read with another group, or without a group"
+    elif all(step.action.startswith("record.") for step in plan.steps):
+        hint = "the topic does not exist: check its name, or create it with `logctl topic create`"
     sentence = f"cannot {plan.title}: {broken_rules_text(rules.broken)}"
     return GuardDecision(GuardVerdict.REFUSE, sentence, hint, broken_rules=rules.broken)
 

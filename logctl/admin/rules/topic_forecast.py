@@ -113,6 +113,8 @@ class TopicForecast:
         arguments, topics = step.arguments, self._topics
         if step.action == "topic.create":
             topics[arguments["name"]] = self._created(arguments)
+        elif (written := _written_topic(step)) and written not in topics:
+            topics[written] = self._created({"name": written})  # as with auto.create.topics.enable
         elif step.action == "topic.delete":
             topics.pop(arguments["name"], None)
         elif step.action == "topic.add_partitions" and arguments["name"] in topics:
@@ -135,9 +137,9 @@ class TopicForecast:
 
     def _created(self, arguments: Mapping[str, Any]) -> _ForecastTopic:
         """Return a new topic. Its defaults come from a validation of its creation, or else from a broker's settings."""
-        name, assignment = arguments["name"], arguments["assignment"]
-        partitions = len(assignment) or arguments["partitions"] or -1
-        factor = min(map(len, assignment), default=arguments["replication_factor"] or -1)
+        name, assignment = arguments["name"], arguments.get("assignment", ())
+        partitions = len(assignment) or arguments.get("partitions") or -1
+        factor = min(map(len, assignment), default=arguments.get("replication_factor") or -1)
         creation = TopicCreation(name, partitions, factor, {})
         validated = create_topics(self._session.cluster, [creation], self._session.deadline, validate_only=True)[name]
         if isinstance(validated, CreatedTopic) and validated.settings.values:
@@ -151,7 +153,7 @@ class TopicForecast:
         topic = _ForecastTopic(name, partitions, {0: factor}, layers)
         for entity, edits in self._broker_edits:
             topic.inherit(entity, edits)
-        for setting, value in arguments["configs"].items():
+        for setting, value in arguments.get("configs", {}).items():
             topic.edit(setting, "topic", value)
         return topic
 
@@ -175,6 +177,10 @@ def setting_edits(step: Step) -> Iterator[tuple[Entity, Mapping[str, Any]]]:
                 yield Entity(part["kind"], part["name"]), edits
 
 
+def _written_topic(step: Step) -> str | None:
+    return step.arguments.get("topic") if step.action.startswith("record.") else None
+
+
 def _topic_setting(broker_setting: str) -> str:
     return _RENAMED.get(broker_setting) or broker_setting.removeprefix("log.cleaner.").removeprefix("log.")
 
@@ -185,6 +191,8 @@ def _changed_topics(steps: Iterable[Step]) -> set[str] | None:
     for step in steps:
         if step.action in ("topic.create", "topic.add_partitions"):
             names.add(step.arguments["name"])
+        elif written := _written_topic(step):
+            names.add(written)
         elif step.action == "replicas.move":
             names.update(entry[0] for entry in step.arguments["partitions"])
         for entity, _ in setting_edits(step):

@@ -114,7 +114,7 @@ def _produce(session: Session, topic: str, options: ProduceOptions, reader: Cons
     from logctl.cli.shell.confirm import check_allowed
     from logctl.client.producer import Producer
 
-    check_allowed(session, "record.produce", f"write records to topic {topic}")
+    check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
     options = options._replace(partitioner=partitioner_of(session.target, session.connection_settings))
     producer = Producer(session.cluster, topic, options, lambda: int(time.time() * 1000))
     producer.open(session.deadline)

@@ -104,7 +104,7 @@ def _measure(
     from logctl.client.transactions import TransactionalProducer
 
     topic, show = given.text("topic") or "", _Progress(given.number("reporting-interval") or 5000).show
-    check_allowed(session, "record.perf", f"write records to topic {topic}")
+    check_allowed(session, "record.perf", f"write records to topic {topic}", topic=topic)
 
     def plain(done: Any) -> Producer:
         producer = Producer(session.cluster, topic, options, now_ms, done)

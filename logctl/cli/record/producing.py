@@ -133,7 +133,7 @@ def _without_last_blank(
 
 
 def produce(session: Session, topic: str, options: ProduceOptions, source: Source) -> int:
-    check_allowed(session, "record.produce", f"write records to topic {topic}")
+    check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
     producer = Producer(session.cluster, topic, options, lambda: int(time.time() * 1000))
     producer.open(session.deadline, source.partition)
     progress = progress_of(session, producer)

@@ -34,7 +34,7 @@ def produce_in_transaction(
     session: Session, topic: str, options: ProduceOptions, source: Source, name: str, timeout_ms: int | None
 ) -> int:
     """`name`: the transactional id. `timeout_ms` None: the default, or the cluster's maximum if that is lower."""
-    check_allowed(session, "record.produce", f"write records to topic {topic}")
+    check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
     transaction = TransactionalProducer(
         session.cluster, name, options, lambda: int(time.time() * 1000), timeout_ms or DEFAULT_TIMEOUT_MS
     )

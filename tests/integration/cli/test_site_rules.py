@@ -78,6 +78,7 @@ def test_an_override_needs_a_reason_a_confirmation_and_the_journal(site, topic):
 def test_conditions_see_the_defaults_of_the_brokers(site, topic):
     write_rules(topics=[{"require": "topic.replication_factor >= 3"}])
     assert "would have replication factor 1" in site(f"topic create {topic}-new", 5).err
+    assert "does not exist" in site(f"record produce {topic}-new", 5, stdin="a\n").err
     site(f"topic clone {topic} {topic}-new", 5)
     write_rules(topics=[{"require": "topic.retention_ms <= to_ms('1d')", "when": f"topic.name.startsWith('{topic}')"}])
     for flags in ("", "--replication-factor 9"):  # the cluster does not validate the second creation
