@@ -46,6 +46,16 @@ class ServiceKind(NamedTuple):
         return f"LOGCTL_{self.name.upper()}_URL"
 
 
+class RuledAction(NamedTuple):
+    """An action that a site's rules refuse for a protected resource. `argument` of the step has the names of the
+    resources of this `kind`."""
+
+    action: str
+    kind: str
+    argument: str
+    is_deletion: bool = False
+
+
 class ResourceKind(NamedTuple):
     """A kind of resource that plans observe or change."""
 
@@ -88,6 +98,8 @@ class ResourceKind(NamedTuple):
     """(steps, session, id of the undone plan or None). Refuses steps from a file or the journal that no longer fit."""
     preview_lines: str = ""
     """(step) -> the lines that a preview shows below a step of this kind."""
+    ruled_actions: tuple[RuledAction, ...] = ()
+    """The actions of a service from which a site can protect resources (`rules/affected.py`)."""
 
     @property
     def observer(self) -> str:

@@ -307,10 +307,10 @@ def guard_decision(session: Session, plan: Plan, answer: Confirmation) -> GuardD
     return rule(plan, known._replace(rules=_rules_check(session, plan)))
 
 
-def check_rules(session: Session, plan: Plan) -> None:
+def check_rules(session: Session, plan: Plan, override_hint: str = "") -> None:
     """Raise Declined if the site's rules would refuse the plan. This is the part of the guard that a dry run has."""
     if plan.steps and (refusal := rules_refusal(plan, _rules_check(session, plan))):
-        refuse(refusal)
+        refuse(refusal, override_hint)
 
 
 def _rules_check(session: Session, plan: Plan) -> RulesCheck:
@@ -355,10 +355,10 @@ def facts(level: str, context: str | None, expected_cluster_id: str | None, answ
     )
 
 
-def refuse(decision: GuardDecision) -> None:
-    """Raise Declined if the decision is a refusal."""
+def refuse(decision: GuardDecision, override_hint: str = "") -> None:
+    """Raise Declined if the decision is a refusal. `override_hint` replaces the shell's hint for a broken rule."""
     if decision.verdict is GuardVerdict.REFUSE:
-        raise Declined(decision.sentence, decision.hint)
+        raise Declined(decision.sentence, override_hint if override_hint and decision.broken_rules else decision.hint)
 
 
 def _journalled_command(command: str) -> str:

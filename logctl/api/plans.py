@@ -7,7 +7,7 @@ import warnings
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from copy import copy
-from typing import Any
+from typing import Any, Final
 
 from logctl.admin.changes import operation
 from logctl.admin.changes.account import ChangeAccount
@@ -16,12 +16,14 @@ from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.preview import note_sentences, preview, warning_sentences
 from logctl.admin.changes.risk import Risk
 from logctl.admin.contexts.session import Session
-from logctl.admin.runner import ChangeRun, Confirmation, guard_decision, refuse
+from logctl.admin.runner import ChangeRun, Confirmation, check_rules, guard_decision, refuse
 from logctl.api.messages import Messages, OnProgress, draw_table
 from logctl.api.results import Result
 from logctl.api.sessions import Sessions
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, Declined, LogctlError, UsageError
+
+_OVERRIDE: Final = "for an exception, pass override_rules=REASON; the audit journal keeps the reason"
 
 
 class UnusedPlanWarning(RuntimeWarning):
@@ -96,12 +98,18 @@ class BasePlan:
         return self._inspected()
 
     @contextmanager
-    def _session(self, messages: Messages | None = None) -> Iterator[Session]:
+    def _session(self, messages: Messages | None = None, override_rules: str | None = None) -> Iterator[Session]:
         self._is_used = True
-        with self._sessions.open(messages, self._target) as session:
+        with self._sessions.open(messages, self._target.overriding(override_rules)) as session:
             if not self._target.broker_optional:
                 session.cluster.refresh(session.deadline)  # the journal records the brokers
             yield session
+
+    def _check_rules(self, override_rules: str | None) -> None:
+        """Raise Declined if the plan is still to be applied, and the context's rules would refuse it."""
+        if not self._applied.locked():
+            with self._session(override_rules=override_rules) as session:
+                check_rules(session, self._plan, _OVERRIDE)
 
     def _begin(self, session: Session, answer: Confirmation) -> None:
         """Apply the guard, and claim the plan's only run. A plan that the guard refuses can be applied again."""
@@ -118,7 +126,7 @@ class BasePlan:
 def _check_guard(session: Session, plan: operation.Plan, answer: Confirmation) -> None:
     """Raise Declined if the guard refuses the plan, or if the shell would ask a question."""
     decision = guard_decision(session, plan, answer._replace(can_ask=True))
-    refuse(decision)
+    refuse(decision, _OVERRIDE)
     if decision.verdict is not GuardVerdict.GO:
         argument = f"confirm={decision.name!r}" if decision.verdict is GuardVerdict.ASK_NAME else "yes=True"
         raise Declined(f"cannot {plan.title} without a confirmation", f"call apply({argument})")
@@ -132,29 +140,31 @@ class Plan(BasePlan):
         self._run = run
         self._planning_warnings = planning_warnings
 
-    def preview(self, *, verbose: bool = False) -> str:
-        """Return the text of `--dry-run`. The cluster validates the steps, so this raises what it would refuse."""
-        return preview(self._validated(), verbose=verbose).text(draw_table).rstrip("\n")
+    def preview(self, *, verbose: bool = False, override_rules: str | None = None) -> str:
+        """Return the text of `--dry-run`. This raises what the cluster or the context's rules would refuse."""
+        return preview(self._validated(override_rules), verbose=verbose).text(draw_table).rstrip("\n")
 
-    def document(self) -> dict[str, Any]:
+    def document(self, *, override_rules: str | None = None) -> dict[str, Any]:
         """Return the document of `--dry-run -o json`, which has no secrets and which `--plan FILE` carries out."""
-        return self._validated().without_implied_changes().document()
+        return self._validated(override_rules).without_implied_changes().document()
 
     def apply(
         self,
         *,
         yes: bool = False,
         confirm: str | None = None,
+        override_rules: str | None = None,
         on_progress: OnProgress | None = None,
     ) -> Result:
         """Make the change, record it in the journal, and wait until the cluster shows it.
 
         `yes` and `confirm` are the shell's `-y` and `--confirm`. `on_progress` is called with each line of progress.
+        `override_rules` is the reason for breaking the context's rules, which the journal keeps.
         Raises `Declined` if the guard refuses, and `StalePlan` if the resources have changed since they were read.
         """
         answer, messages = Confirmation(yes, confirm), Messages(on_progress)
         messages.warnings += self._planning_warnings
-        with self._session(messages) as session:
+        with self._session(messages, override_rules) as session:
             self._begin(session, answer)
             run = self._run_in(session)
             run.assess(warnings_only=bool(run.plan.steps))
@@ -186,12 +196,13 @@ class Plan(BasePlan):
                 self._plan = run.plan
         return self._inspected()
 
-    def _validated(self) -> operation.Plan:
+    def _validated(self, override_rules: str | None) -> operation.Plan:
         if not self._applied.locked():  # the cluster would refuse steps that are done
             with self._session() as session:
                 run = self._run_in(session)
                 run.validate()
                 self._plan = run.plan
+        self._check_rules(override_rules)
         return self._plan
 
     def _run_in(self, session: Session) -> ChangeRun:

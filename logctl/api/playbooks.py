@@ -52,9 +52,9 @@ class PlaybookPlan(BasePlan):
         self._values = values
         self._record = record
 
-    def preview(self, *, verbose: bool = False) -> str:
-        """Return the text of `--dry-run`, which also shows the steps that would be refused."""
-        self._inspected()
+    def preview(self, *, verbose: bool = False, override_rules: str | None = None) -> str:
+        """Return the text of `--dry-run`, with the steps that would be refused. A broken rule raises `Declined`."""
+        self._check_rules(override_rules)
         return plan_text(self._planned, self._title_verb, draw_table, None, verbose=verbose).rstrip("\n")
 
     def apply(
@@ -62,6 +62,7 @@ class PlaybookPlan(BasePlan):
         *,
         yes: bool = False,
         confirm: str | None = None,
+        override_rules: str | None = None,
         approve: bool | Callable[[str], bool] = False,
         on_progress: OnProgress | None = None,
     ) -> PlaybookResult:
@@ -72,7 +73,7 @@ class PlaybookPlan(BasePlan):
         """
         answer, messages = Confirmation(yes, confirm), Messages(on_progress)
         account, playbook = RunAccount(messages), self._planned.playbook
-        with self._session(messages) as session:
+        with self._session(messages, override_rules) as session:
             if self._verb != "rollback":
                 launch.raise_first_refusal(self._planned)
             self._refuse_outdated_record()

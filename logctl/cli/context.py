@@ -205,11 +205,9 @@ def show_command(_: None, name: MaybeName = None) -> View:
 
 def _note_selected(contexts: Contexts) -> None:
     """Print a note if the environment selects another context than the current context."""
-    from logctl.admin.contexts.target import CONTEXT_VARIABLE, chosen_target
-
-    if (selected := chosen_target().context) not in (None, contexts.current):
+    if (selected := os.environ.get("LOGCTL_CONTEXT", "")) not in ("", contexts.current):
         instead = f", not the current context {contexts.current}" if contexts.current else ""
-        output.note(f"{CONTEXT_VARIABLE} is set: commands in this shell use context {selected}{instead}")
+        output.note(f"LOGCTL_CONTEXT is set: commands in this shell use context {selected}{instead}")
 
 
 def _node_lines(node: str, fields: dict[str, Any]) -> list[str]:

@@ -58,9 +58,9 @@ class ClusterTarget(NamedTuple):
 
     def overriding(self, reason: str | None) -> ClusterTarget:
         """Return the target with a reason to override the site's rules, or with none. Raises UsageError."""
-        if reason is not None and (not reason.strip() or reason.startswith("-")):
+        if reason is not None and not reason.strip():
             hint = "say why the exception is needed, as in 'OPS-123: the topic is retired'"
-            raise UsageError(f"an override of the rules needs a reason, not {reason!r}", hint)
+            raise UsageError("the reason for overriding the rules is empty", hint)
         return self._replace(override_rules=reason)
 
     secrets: Sequence[tuple[str, Secret]] = ()

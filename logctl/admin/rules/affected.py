@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Step
+from logctl.admin.changes.resource_kinds import resource_kinds
+from logctl.admin.plugins import RuledAction
 from logctl.admin.rules.conditions import magnitude
 from logctl.admin.rules.topic_forecast import TopicTransition, setting_edits
 
@@ -19,38 +21,28 @@ class AffectedResource(NamedTuple):
     may_create: bool = False
 
 
-_ACTIONS: Final = {
-    "topic.delete": ("topic", "name", True),
-    "topic.add_partitions": ("topic", "name", False),
-    "log.trim": ("topic", "cuts", True),
-    "compaction.hurry": ("topic", "places", True),
-    "compaction.trigger": ("topic", "places", True),
-    "transaction.abort": ("topic", "topic", True),
-    "group.delete": ("group", "group", True),
-    "group.read": ("group", "group", False),
-    "member.remove": ("group", "group", False),
-    "mirror.move_groups": ("group", "groups", False),
-    "user.delete": ("user", "name", True),
-    "subject.delete": ("subject", "subject", True),
-    "schema.unregister": ("subject", "subject", True),
-    "schema-import.revert": ("subject", "added", True),
-    "registry.compatibility": ("subject", "subject", False),
-    "registry.mode": ("subject", "subject", False),
-    "connector.delete": ("connector", "name", True),
-    "connector.reset_offsets": ("connector", "name", True),
-    "connector.set_offsets": ("connector", "name", False),
-    "connector.update": ("connector", "name", False),
-    "connector.pause": ("connector", "name", False),
-    "connector.stop": ("connector", "name", False),
-}
-"""By action: the kind of resource, the argument with the names, and whether the action deletes."""
+_RULED: Final = (
+    RuledAction("topic.delete", "topic", "name", is_deletion=True),
+    RuledAction("topic.add_partitions", "topic", "name"),
+    RuledAction("log.trim", "topic", "cuts", is_deletion=True),
+    RuledAction("compaction.hurry", "topic", "places", is_deletion=True),
+    RuledAction("compaction.trigger", "topic", "places", is_deletion=True),
+    RuledAction("transaction.abort", "topic", "topic", is_deletion=True),
+    RuledAction("group.delete", "group", "group", is_deletion=True),
+    RuledAction("group.read", "group", "group"),
+    RuledAction("member.remove", "group", "group"),
+    RuledAction("user.delete", "user", "name", is_deletion=True),
+    *(ruled for kind in resource_kinds().values() for ruled in kind.ruled_actions),
+)
+_ACTIONS: Final = {ruled.action: ruled for ruled in _RULED}
+PROTECTABLE_KINDS: Final = tuple(dict.fromkeys(ruled.kind for ruled in _RULED))
 
 
 def affected_by_step(step: Step) -> Iterator[AffectedResource]:
     """Yield the resources that the step's arguments name."""
     action, arguments = step.action, step.arguments
     if action in _ACTIONS:
-        kind, argument, is_deletion = _ACTIONS[action]
+        _, kind, argument, is_deletion = _ACTIONS[action]
         yield from (AffectedResource(kind, name, is_deletion) for name in _names(arguments[argument]))
     elif action == "partition.elect" and arguments["kind"].lower() == "unclean":
         yield from (AffectedResource("topic", name, True) for name in _names(arguments["partitions"]))

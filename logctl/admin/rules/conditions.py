@@ -56,7 +56,7 @@ class TopicCondition(NamedTuple):
         except LogctlError as error:
             if unknown := [name for name in names if name not in after]:
                 return f"cannot be checked, because the cluster does not report its {', '.join(unknown)}"
-            return f"cannot be checked ({error.message.removeprefix(': ')})"
+            return f"cannot be checked ({error.message})"
         shown = [
             _value_text(name, after[name]) for name in _inputs(self.require.text, {}) if name in after.keys() - {"name"}
         ]
@@ -68,7 +68,7 @@ class TopicCondition(NamedTuple):
 
 def checked_expression(text: str) -> Expression:
     """Compile a condition, and try each clause on a sample topic. Raises UsageError or FaultyExpression."""
-    compiled = expression(text)
+    compiled = expression(text, "CEL")
     hint = f"a rule reads the variable topic, with the fields {', '.join(_FIELDS)}"
     for name in sorted(compiled.names - {"topic"}):
         raise UsageError(f"there is no variable {name}", hint)
@@ -142,7 +142,7 @@ def _clauses(text: str) -> Iterator[Expression]:
         if depth == 0 and token[0] == "&&":
             ends.append(token.start())
     for begin, end in zip((0, *(end + len("&&") for end in ends)), (*ends, len(text)), strict=True):
-        yield expression(text[begin:end].strip())
+        yield expression(text[begin:end].strip(), "CEL")
 
 
 def _is_no_worse(clause: Expression, before: TopicValues, after: TopicValues) -> bool:

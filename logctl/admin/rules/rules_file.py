@@ -7,11 +7,12 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, read_documents
 from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.rules.affected import PROTECTABLE_KINDS
 from logctl.admin.rules.conditions import TopicCondition, checked_expression
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.patterns import checked_patterns, matches_either_reading
 
-_KINDS: Final = {f"{kind}s": kind for kind in ("topic", "group", "user", "subject", "connector")}
+_KINDS: Final = {f"{kind}s": kind for kind in PROTECTABLE_KINDS}
 _SECTIONS: Final = ("protected", "topics")
 
 
@@ -81,7 +82,7 @@ def _expression(value: Value) -> Expression:
     try:
         return checked_expression(text)
     except LogctlError as error:
-        raise value.wrong(error.message.removeprefix(": "), error.hint) from None
+        raise value.wrong(error.message, error.hint) from None
 
 
 def _message(value: Value) -> str:

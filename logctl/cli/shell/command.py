@@ -362,6 +362,8 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
     for name, flag in _NAMING_CLUSTER.items():
         if common.get(name) == "":  # an unset variable must not select the default cluster
             raise UsageError(f"the value of {flag} is empty", f"give {flag} a value, or leave {flag} out")
+    if (common.get("override_rules") or "").startswith("-"):  # a swallowed --dry-run must not become a change
+        raise UsageError("--override-rules is followed by another option", "give the reason after --override-rules")
     target = chosen_target(
         common["bootstrap"], common["context"], common["command_config"], tuple(common["properties"] or ())
     )

@@ -3,6 +3,7 @@
 from logctl.admin.plugins import (
     Plugin,
     ResourceKind,
+    RuledAction,
     ServiceCheck,
     ServiceCommand,
     ServiceKind,
@@ -60,6 +61,14 @@ PLUGIN = Plugin(
             consequences=(".connect.admin.consequences:of_connectors",),
             previews_states=False,
             applies_despite_failure=True,  # the worker may store a change, and a task then fail because of it
+            ruled_actions=(
+                RuledAction("connector.delete", "connector", "name", is_deletion=True),
+                RuledAction("connector.reset_offsets", "connector", "name", is_deletion=True),
+                RuledAction("connector.set_offsets", "connector", "name"),
+                RuledAction("connector.update", "connector", "name"),
+                RuledAction("connector.pause", "connector", "name"),
+                RuledAction("connector.stop", "connector", "name"),
+            ),
         ),
         ResourceKind("connector-names", observe=".connect.admin.observers:observe_names", service="connect"),
         ResourceKind("connector-plugin", observe=".connect.admin.observers:observe_plugins", service="connect"),

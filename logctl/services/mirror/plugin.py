@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
+from logctl.admin.plugins import Plugin, ResourceKind, RuledAction, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
 
 _STATES = ".mirror.admin.states"
 _EFFECTS = ".mirror.admin.retention_effects"
@@ -48,6 +48,7 @@ PLUGIN = Plugin(
             ),
             previews_states=False,
             names_plan=True,
+            ruled_actions=(RuledAction("mirror.move_groups", "group", "groups"),),
         ),
         _part(
             "mirror-failover",

@@ -5,6 +5,7 @@ from functools import partial
 from logctl.admin.plugins import (
     Plugin,
     ResourceKind,
+    RuledAction,
     ServiceCheck,
     ServiceCommand,
     ServiceKind,
@@ -56,6 +57,13 @@ PLUGIN = Plugin(
             ".registry.admin.subjects:observe_subjects",
             shown_by="schema list",
             consequences=(f"{_CONSEQUENCES}:of_deleted_versions",),
+            ruled_actions=(
+                RuledAction("subject.delete", "subject", "subject", is_deletion=True),
+                RuledAction("schema.unregister", "subject", "subject", is_deletion=True),
+                RuledAction("schema-import.revert", "subject", "added", is_deletion=True),
+                RuledAction("registry.compatibility", "subject", "subject"),
+                RuledAction("registry.mode", "subject", "subject"),
+            ),
         ),
         _kind("subject-settings", observe=".registry.admin.settings:observe_settings", shown_by="schema settings"),
         _kind(

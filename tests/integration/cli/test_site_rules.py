@@ -9,6 +9,10 @@ from pathlib import Path
 import pytest
 from support.fixtures.cli import run_in_process
 
+from logctl import api
+from logctl.admin.changes.journal import Invocation, Journal
+from logctl.admin.changes.plan_files import read_plan
+
 
 @pytest.fixture
 def site(bootstrap, tmp_path, monkeypatch):
@@ -103,6 +107,23 @@ def test_a_playbook_is_refused_before_its_first_step(site, name):
     assert name not in site("topic list").out
     site("playbook run grow.yaml -y --override-rules launch")
     assert ": launch" in site("audit show last").out
+
+
+def test_the_python_api_and_a_resume_follow_the_rules(site, topic):
+    with api.connect(context="prod") as kafka:
+        plan = kafka.topic.delete(topic)
+        write_rules(protected=[{"topics": topic}])
+        for call in (plan.preview, plan.document, lambda: plan.apply(yes=True)):
+            with pytest.raises(api.Declined, match="override_rules=REASON"):
+                call()
+        assert topic in plan.preview(override_rules="retired")
+        planned = read_plan(json.dumps(plan.document(override_rules="retired")), "plan")
+        recording = Journal().begin(planned, Invocation(context="prod"))
+        recording.planned()
+        recording.ended("interrupted", None)
+        assert "is protected" in site("audit resume last -y", 5).err
+        assert "overriding the rules" in plan.apply(yes=True, override_rules="retired").warnings[0]
+    assert ": retired" in site("audit show last").out
 
 
 def test_a_missing_file_refuses_changes_but_not_reads(site, topic, bootstrap):

@@ -84,6 +84,8 @@ def test_a_rule_that_would_not_work_is_an_error(tmp_path, text, fault):
         ("group.set_offsets", {"group": "g", "offsets": [["a", 0, None]]}, [("group", "g", True)]),
         ("acl.revoke", {"rules": [{"principal": "User:u", "permission": "allow"}]}, [("user", "u", False)]),
         ("acl.grant", {"rules": [{"principal": "User:u", "permission": "allow"}]}, []),
+        ("connector.delete", {"name": "c"}, [("connector", "c", True)]),
+        ("schema-import.revert", {"added": [["s", 1, 7]]}, [("subject", "s", True)]),
         ("registry.mode", {"subject": None}, []),
     ],
 )
