@@ -14,7 +14,7 @@ from logctl.admin.changes.listing import (
     OfJournal,
     ShownPlan,
     listed,
-    override_reasons,
+    overrides_cell,
     plan_text,
     shown,
 )
@@ -76,7 +76,7 @@ SHOWN = Listing(
             plain("CHANGED-AT", "changed_at"),
             Column("CHANGES", lambda plan: ", ".join(f"{one['kind']} {one['name']}" for one in plan["changes"])),
             Column("REMAINING", lambda plan: consequences_cell(plan["remaining"])),
-            Column("OVERRIDES", override_reasons),
+            Column("OVERRIDES", overrides_cell),
         ),
     ),
     OfJournal,

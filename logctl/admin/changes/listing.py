@@ -76,9 +76,11 @@ class OfJournal(TypedDict):
     damaged_lines: Annotated[int, "number of unreadable lines in the audit journal, as after a crash"]
 
 
-def override_reasons(plan: Mapping[str, Any]) -> str | None:
-    """Return the reasons of the plan's overrides as one cell. A dashboard recording of an older release has none."""
-    return "; ".join(entry["reason"] for entry in plan.get("overrides", ())) or None
+def overrides_cell(plan: Mapping[str, Any]) -> str | None:
+    """Return the plan's overrides as one cell. A dashboard recording of an older release has none."""
+    overrides = plan.get("overrides", ())
+    texts = (f"{entry['reason']} ({'; '.join([entry['by'], *entry['broken_rules']])})" for entry in overrides)
+    return "; ".join(texts) or None
 
 
 LISTED = Listing(
@@ -96,7 +98,7 @@ LISTED = Listing(
         plain("UNDOES", "undoes", wide=True),
         plain("UNDONE-BY", "undone_by", wide=True),
         plain("BOOTSTRAP", "bootstrap", wide=True),
-        Column("OVERRIDES", override_reasons, wide=True),
+        Column("OVERRIDES", overrides_cell, wide=True, prose=True),
     ),
     also=OfJournal,
 )

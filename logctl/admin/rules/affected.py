@@ -51,7 +51,7 @@ def affected_by_step(step: Step) -> Iterator[AffectedResource]:
         yield AffectedResource("group", arguments["group"], is_deletion, may_create=not is_deletion)
     elif action == "user.set":
         yield AffectedResource("user", arguments["name"], False, may_create=True)
-    elif action in ("acl.grant", "acl.revoke", "definition.revoke"):
+    elif action == "acl.grant" or action.endswith(".revoke"):
         harmful = "deny" if action == "acl.grant" else "allow"
         for acl in arguments["rules"]:
             if acl["permission"] == harmful:
