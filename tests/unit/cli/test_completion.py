@@ -49,7 +49,7 @@ FREE = {
     "PATH", "PATTERN", "PERCENT", "PLACE", "PORT", "POSITION", "PRINCIPAL", "PT", "RATE", "RECORDS", "REGEX",
     "REPLICATION_FACTOR", "RULE", "SHA", "SIZE", "STATE", "STEP", "TEMPLATE", "TEXT", "TIME", "TOKEN", "TOTAL", "URL",
     "EXPRESSION", "JSON", "X",
-    "OLD", "SOURCE", "STATEMENT", "VERSION",
+    "OLD", "REASON", "SOURCE", "STATEMENT", "VERSION",
 }  # fmt: skip
 """Values that are anything at all, or that the shell completes itself."""
 
