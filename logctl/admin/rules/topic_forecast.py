@@ -31,6 +31,11 @@ _RENAMED: Final = {
     "log.segment.delete.delay.ms": "file.delete.delay.ms",
     "log.cleaner.min.cleanable.ratio": "min.cleanable.dirty.ratio",
 }
+_OTHER_UNITS_MS: Final = {
+    "retention.ms": {"retention.hours": 3_600_000, "retention.minutes": 60_000},
+    "segment.ms": {"roll.hours": 3_600_000},
+}
+"""The broker settings that give a default in another unit, weakest first."""
 _Layers = dict[str, dict[str, str]]
 """The values of each setting, by source."""
 
@@ -103,6 +108,7 @@ class TopicForecast:
         transitions = []
         for name in sorted(self._topics if names is None else self._topics.keys() & names):
             topic = self._topics[name]
+            self._add_static_defaults(topic)
             values, counts = before.get(name, (None, {}))
             loses_replicas = any(topic.replica_counts[number] < count for number, count in counts.items())
             if loses_replicas or values != topic.values():
@@ -146,7 +152,7 @@ class TopicForecast:
             defaults = validated.settings.values
             partitions, factor = max(partitions, validated.partitions), max(factor, validated.replication_factor)
         else:
-            defaults = self._broker_defaults
+            defaults = {**self._static_defaults, **self._broker_settings}
             partitions = partitions if partitions > 0 else int(defaults.get("num.partitions", 0))
             factor = factor if factor > 0 else int(defaults.get("default.replication.factor", 0))
         layers = {setting: {_STATIC: value} for setting, value in defaults.items()}
@@ -157,16 +163,27 @@ class TopicForecast:
             topic.edit(setting, "topic", value)
         return topic
 
+    def _add_static_defaults(self, topic: _ForecastTopic) -> None:
+        """Add the defaults that a broker has in hours or minutes, which Apache Kafka omits from a topic's sources."""
+        for name in _OTHER_UNITS_MS:
+            if topic.layers.get(name) == {} and name in self._static_defaults:
+                topic.edit(name, _STATIC, self._static_defaults[name])
+
     @cached_property
-    def _broker_defaults(self) -> Mapping[str, str]:
+    def _broker_settings(self) -> Mapping[str, str]:
         cluster, deadline = self._session.cluster, self._session.deadline
         broker = Entity("broker", str(min(cluster.brokers or cluster.refresh(deadline).brokers)))
         configs = describe_each(cluster, [broker], deadline).answers.get(broker, ())
-        values = {_topic_setting(config.name): config.value for config in configs if config.value is not None}
-        for name, unit_ms in (("retention.minutes", 60_000), ("retention.hours", 3_600_000)):
-            if name in values:
-                values.setdefault("retention.ms", str(max(-1, int(values[name]) * unit_ms)))
-        return values
+        return {_topic_setting(config.name): config.value for config in configs if config.value is not None}
+
+    @cached_property
+    def _static_defaults(self) -> Mapping[str, str]:
+        return {
+            name: str(max(-1, int(self._broker_settings[other]) * unit_ms))
+            for name, units_ms in _OTHER_UNITS_MS.items()
+            for other, unit_ms in units_ms.items()
+            if other in self._broker_settings
+        }
 
 
 def setting_edits(step: Step) -> Iterator[tuple[Entity, Mapping[str, Any]]]:
