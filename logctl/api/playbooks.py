@@ -9,7 +9,6 @@ from typing import Any, Literal
 
 from logctl.admin.changes.history import DONE
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks import launch, planning
 from logctl.admin.playbooks.account import RunAccount, plan_text
@@ -160,7 +159,6 @@ class Playbooks(Commands):
         values = launch.recorded_values(playbook, record, parameters or {}, for_rollback=True)
         with self._session_of(record) as session:
             planned = with_consequences(plan_rollback(session, playbook, record), session)
-            refuse_other_cluster(record.cluster_id, planned.cluster_id, f"playbook run {record.run_id}")
             return PlaybookPlan(self._sessions, session, "rollback", planned, values, record)
 
     def _settled(self, run_id: str, verb: str) -> PlaybookRecord:

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.session import Session
@@ -108,7 +109,9 @@ class PlansToTakeBack:
 
 
 def plan_rollback(session: Session, playbook: Playbook, record: PlaybookRecord) -> PlaybookPlan:
-    """What `playbook rollback` would do. Raises StalePlan when something was changed by others meanwhile."""
+    """Plan the rollback of a run. Raises UsageError on another cluster, and StalePlan after changes by others."""
+    cluster_id = session.cluster.refresh(session.deadline).cluster_id
+    refuse_other_cluster(record.cluster_id, cluster_id, f"playbook run {record.run_id}")
     planner, plans = PlaybookPlanner(session), PlansToTakeBack(read_history(Journal()), record.run_id)
     variables = PlaybookVariables(record.parameters)
     found = [
@@ -116,7 +119,7 @@ def plan_rollback(session: Session, playbook: Playbook, record: PlaybookRecord) 
         for one in steps_to_take_back(playbook.steps, record, variables)
         for planned in _planned(one, planner, plans)
     ]
-    return PlaybookPlan(playbook, tuple(found), session.cluster.refresh(session.deadline).cluster_id)
+    return PlaybookPlan(playbook, tuple(found), cluster_id)
 
 
 def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBack) -> Iterator[PlannedStep]:

@@ -120,3 +120,13 @@ def disk_used(shell: PlaybookShell) -> float:
 def test_the_manual_names_every_field_of_a_step() -> None:
     manual = (Path(__file__).parents[4] / "docs/reference/playbooks.md").read_text(encoding="utf-8")
     assert [field for field in COMMON_FIELDS if f"`{field}`" not in manual] == []
+
+
+def test_a_rollback_refuses_another_cluster_before_it_plans_an_undo_step(shell: PlaybookShell, name, tmp_path) -> None:
+    undo = f"{{change: topic delete, with: {{topics: {name}}}}}"
+    path = shell.write(f"  - {{change: topic create, with: {{topic: {name}}}, undo: [{undo}]}}\n")
+    shell("playbook", "run", path, "-y")
+    with running_node(tmp_path / "other") as node:
+        other = PlaybookShell(shell.commands, node.address, shell.home)
+        other("topic", "create", name)
+        assert "was made for cluster" in other("playbook", "rollback", shell.last["name"], "-y", code=2).err
