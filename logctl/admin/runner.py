@@ -194,7 +194,18 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         if kind.check_new_plan:
             plan = load(kind.check_new_plan)(plan, session)
     run = ChangeRun(session, plan, origin)
-    return _rechecked(run) if origin.undoes else run
+    return _throttled_undo(_rechecked(run), operation) if origin.undoes else run
+
+
+def _throttled_undo(run: ChangeRun, operation: Operation) -> ChangeRun:
+    """Return the run with a throttle for the replicas that the undo of a journalled plan copies back."""
+    from logctl.admin.changes.undo import UndoPlan
+
+    if not isinstance(operation, UndoPlan) or all(step.action != "replicas.move" for step in run.plan.steps):
+        return run
+    from logctl.admin.moves.undo_throttle import with_default_throttle
+
+    return ChangeRun(run.session, with_default_throttle(run.plan, run.session), run.origin)
 
 
 def plan_or_continue(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:

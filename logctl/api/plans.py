@@ -16,7 +16,7 @@ from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.preview import note_sentences, preview, warning_sentences
 from logctl.admin.changes.risk import Risk
 from logctl.admin.contexts.session import Session
-from logctl.admin.runner import ChangeRun, Confirmation, check_rules, guard_decision, refuse
+from logctl.admin.runner import ChangeRun, Confirmation, check_rules, guard_decision, plan_change, refuse
 from logctl.api.messages import Messages, OnProgress, draw_table
 from logctl.api.results import Result
 from logctl.api.sessions import Sessions
@@ -132,6 +132,24 @@ def _check_guard(session: Session, plan: operation.Plan, answer: Confirmation) -
         raise Declined(f"cannot {plan.title} without a confirmation", f"call apply({argument})")
 
 
+def _without_settled_acls(run: ChangeRun) -> ChangeRun:
+    """Return a grant or revocation without the ACLs that have reached the wanted state since it was planned.
+
+    Presets overlap. A shared ACL belongs to the plan that was applied first, and only that plan's undo removes it."""
+    plan = run.plan
+    actions = [step.action for step in plan.steps]
+    if actions not in (["acl.grant"], ["acl.revoke"]) or run.origin.undoes or run.origin.resumes:
+        return run
+    from logctl.admin.access.acl_rules import rule_from
+    from logctl.admin.access.acls import Grant, RevokeRules
+
+    verb = actions[0].removeprefix("acl.")
+    rules = tuple(map(rule_from, (*plan.steps[0].arguments["rules"], *plan.aims.get("acl", {}).get(verb, ()))))
+    rest = plan_change(run.session, Grant(rules) if verb == "grant" else RevokeRules(rules), run.origin)
+    is_smaller = {change.resource for change in rest.plan.changes} < {change.resource for change in plan.changes}
+    return rest if is_smaller else run
+
+
 class Plan(BasePlan):
     """A change that was planned against the cluster's present state. Only `apply` changes the cluster."""
 
@@ -166,7 +184,7 @@ class Plan(BasePlan):
         messages.warnings += self._planning_warnings
         with self._session(messages, override_rules) as session:
             self._begin(session, answer)
-            run = self._run_in(session)
+            run = _without_settled_acls(self._run_in(session))
             run.assess(warnings_only=bool(run.plan.steps))
             self._plan = run.plan
             for sentence in warning_sentences(run.plan):
@@ -176,7 +194,7 @@ class Plan(BasePlan):
                 self._execute(run, answer, account)
             for sentence in () if run.plan.steps else note_sentences(run.plan):
                 messages.print_line(sentence)
-        return Result(self._id, bool(account.seen), tuple(messages.warnings), account.document())
+        return Result(self._id, bool(account.seen), tuple(messages.warnings), account.document(), run.plan.notes)
 
     def _execute(self, run: ChangeRun, answer: Confirmation, account: ChangeAccount) -> None:
         try:

@@ -61,13 +61,14 @@ class Result:
 
     `id` names the change in the journal; it is empty if there was nothing to do, or if the journal is off. `changed` is
     False if the cluster was in the wanted state already. `warnings` names harm and what the change left undone.
-    `document` is what `-o json` prints.
+    `document` is what `-o json` prints. `notes` says what needed no change, such as a filter that matches no ACL.
     """
 
     id: str
     changed: bool
     warnings: tuple[str, ...]
     document: dict[str, Any] = field(repr=False)
+    notes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -115,10 +115,11 @@ _TOPICS_FACT = SnapshotFact("topics", TopicFacts, ("topics", "log_dirs", "tiers"
 
 class TopicUsageFacts(TopicUsage):
     name: str
+    internal: bool
 
 
 def _usage_facts(row: ListedTopic) -> TopicUsageFacts:
-    return {"name": row["name"], **row["usage"]}
+    return {"name": row["name"], "internal": row["internal"], **row["usage"]}
 
 
 _USAGE_FACT = RowsFact("topic_usage", TopicUsageFacts, _usage_facts, reserved=False, arguments={"usage": True})

@@ -108,6 +108,8 @@ def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
         message = f"retention.ms and retention.bytes have no effect on {named}: {_POLICY} does not include delete"
         advice = f"set {_POLICY}=compact,delete to also delete old records, including the latest record of a key"
+        if any(topic.startswith("__") for topic in topics):
+            advice = f"keep the {_POLICY} of internal topics: the brokers need the latest record of each key"
         yield warning("retention-unused", message, advice, topics=topics)
 
 

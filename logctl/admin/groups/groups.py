@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
@@ -22,6 +22,9 @@ from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, NotFound, OperationFailed
 from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 from logctl.wire import errors
+
+PLAYBOOK_LOCK_GROUP: Final = "logctl-playbooks"
+"""The group whose member holds the lock of playbooks. It reads no topic."""
 
 
 class GroupSelection(NamedTuple):

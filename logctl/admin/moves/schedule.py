@@ -74,7 +74,7 @@ class MoveSchedule(NamedTuple):
             Change(held(move.place), {"brokers": sorted(move.before)}, {"brokers": sorted(move.after)})
             for move in sorted(self.moves)
         )
-        claim, others = self._claim(), claims_in(self.snapshot)
+        claim, others = self.claim(), claims_in(self.snapshot)
         options = WaveOptions() if "disk" in self.limits.allowed else WaveOptions(checks_room=True)
         if elects:
             options["elects"] = True
@@ -88,7 +88,8 @@ class MoveSchedule(NamedTuple):
         last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
         return joined_plans(title, (first, plan, last), self.snapshot.cluster_id)
 
-    def _claim(self) -> ThrottleClaim | None:
+    def claim(self) -> ThrottleClaim | None:
+        """Return the throttle of the moves; None if they copy nothing or are not throttled."""
         copying, rate = [move for move in self.moves if move.adding], self.limits.bytes_per_s
         if rate is None or not copying:
             return None

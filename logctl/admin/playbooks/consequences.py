@@ -11,16 +11,18 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, unknown
-from logctl.admin.changes.operation import Change, Plan
+from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.consequences.assessment import consequences_of
 from logctl.admin.consequences.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
+from logctl.admin.consequences.users import of_users
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.playbooks.projection import Projection, joined
 from logctl.common.errors import LogctlError
 
 _STEPS_ASSESSED: Final = 30
+_LEFTOVERS: Final = ("user-leftovers", "user-inherits", "more-user-leftovers")
 
 
 def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
@@ -31,6 +33,7 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
     steps: list[PlannedStep] = []
     is_limit_named = False
     earlier_changes: list[Change] = []
+    earlier_steps: list[Step] = []
     for step in planned.steps:
         if (plan := step.plan) is None or not plan.steps:
             steps.append(step)
@@ -38,6 +41,7 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
         changes = tuple(_on_new_topic(change, new_topics) for change in plan.changes)
         if id(step) in chosen:
             assessed = _assessed(plan._replace(changes=changes), earlier_changes, session)
+            assessed = _without_removed_leftovers(assessed, plan, earlier_steps, session)
             consequences = [entry for entry in assessed if entry not in known]
             known += consequences
             if consequences and _builds_on(earlier, plan, new_topics):
@@ -49,6 +53,7 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
             plan = plan._replace(consequences=(unknown(message),))
         earlier.add(plan)
         earlier_changes += changes
+        earlier_steps += plan.steps
         steps.append(step._replace(plan=plan))
     return planned._replace(steps=tuple(steps))
 
@@ -61,6 +66,17 @@ def _assessed(plan: Plan, earlier_changes: list[Change], session: Session) -> tu
         with suppress(LogctlError):
             return (*of_dead_letters(plan._replace(changes=(*earlier_changes, *plan.changes)), session), *others)
     return consequences
+
+
+def _without_removed_leftovers(
+    consequences: tuple[Consequence, ...], plan: Plan, earlier_steps: list[Step], session: Session
+) -> tuple[Consequence, ...]:
+    """Return the consequences without the users' ACLs and quotas that earlier steps remove."""
+    others = [entry for entry in consequences if entry.kind not in _LEFTOVERS]
+    if not earlier_steps or len(others) == len(consequences):
+        return consequences
+    reassessed = of_users(plan._replace(steps=(*earlier_steps, *plan.steps)), session)
+    return (*(entry for entry in reassessed if entry.kind in _LEFTOVERS), *others)
 
 
 def _on_new_topic(change: Change, new_topics: dict[Resource, State]) -> Change:

@@ -45,17 +45,24 @@ class Expression(NamedTuple):
         try:
             return _program(self.text).execute({"to_ms": _to_ms, **variables})
         except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
-            failure = OperationFailed if self._may_pass_later(error, variables) else FaultyExpression
+            nulls = _null_fields(variables, {*re.findall(r"\w+", self.text)})
+            if not isinstance(error, ArithmeticError | LookupError) and (null := next(nulls, None)):
+                field, entry = null
+                raise OperationFailed(
+                    f"{self.where}: `{self.text}` cannot be evaluated: `{field}` is null{entry and f' for {entry}'}",
+                    f"test `{field}` with `!= null` before you use it; if you do, check the other operands' types",
+                ) from None
+            failure = OperationFailed if self._may_pass_later(error) else FaultyExpression
             raise failure(f"{self.where}: `{self.text}` cannot be evaluated: {_reason(error)}", _HINT) from None
 
-    def _may_pass_later(self, error: Exception, variables: Mapping[str, Any]) -> bool:
-        """Return whether other values could mend the error: a missing entry, a zero, or a null that the text names.
+    def _may_pass_later(self, error: Exception) -> bool:
+        """Return whether other values could mend the error: a missing entry or a zero.
 
         Facts have fixed fields. Only a remedy's `arguments` vary, and the key that a fact looks up in a map literal."""
         if isinstance(error, KeyError):
             is_named = re.search(rf"""[.'"]\s*{re.escape(str(error.args[0]))}\b""", self.text)
             return bool(_REMEDY_ARGUMENT.search(self.text)) or ("{" in self.text and not is_named)
-        return isinstance(error, ArithmeticError | IndexError) or _has_null(variables, {*re.findall(r"\w+", self.text)})
+        return isinstance(error, ArithmeticError | IndexError)
 
     def truth(self, facts: Mapping[str, Any]) -> bool:
         """The same for a condition. Raises OperationFailed when it is neither true nor false."""
@@ -66,10 +73,15 @@ class Expression(NamedTuple):
         return value
 
 
-def _has_null(value: Any, names: set[str]) -> bool:
+def _null_fields(value: Any, names: set[str], entry_name: str = "") -> Iterator[tuple[str, str]]:
+    """Yield each of the named fields that is null, with the name of the list entry that has the field."""
     if isinstance(value, Mapping):
-        return any(entry is None or _has_null(entry, names) for name, entry in value.items() if name in names)
-    return isinstance(value, list | tuple) and any(_has_null(entry, names) for entry in value)
+        for name in (name for name in value if name in names):
+            yield from [(name, entry_name)] if value[name] is None else _null_fields(value[name], names, entry_name)
+    elif isinstance(value, list | tuple):
+        for entry in value:
+            labels = (entry[key] for key in ("name", "group", "topic") if isinstance(entry, Mapping) and key in entry)
+            yield from _null_fields(entry, names, str(next(labels, entry_name)))
 
 
 def _to_ms(duration: str) -> int:

@@ -78,6 +78,10 @@ class PlansToTakeBack:
             else:
                 yield self._as_left(plan)
 
+    def has_any(self, key: str) -> bool:
+        """Return whether the step had made a change that was still in effect when the rollback began."""
+        return any(plan.part_of == f"{self._run_id}:{key}" for plan in self._plans)
+
     def leave(self, plan: JournalledPlan) -> None:
         """The step has no undo."""
         self._left.append(plan)

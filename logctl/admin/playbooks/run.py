@@ -544,7 +544,9 @@ class PlaybookRun:
             else:
                 stays = yield from self._change_back(one, plans)
             state = STAYS if stays else TAKEN_BACK
-            yield self._note(one.done._replace(state=state, error=stays), *filter(None, [stays]))
+            is_unchanged = not one.step.undo and not plans.has_any(one.done.key)
+            remark = stays or ("the step left no change to undo" if is_unchanged else "")
+            yield self._note(one.done._replace(state=state, error=stays), *filter(None, [remark]))
 
     def _change_back(self, one: StepToTakeBack, plans: PlansToTakeBack) -> Events:
         """Take back the plans of a step; returns why something stays as it is."""

@@ -10,7 +10,7 @@ from logctl.admin.playbooks.expressions import Expression
 from logctl.admin.rules.affected import PROTECTABLE_KINDS
 from logctl.admin.rules.conditions import TopicCondition, checked_expression
 from logctl.common.errors import LogctlError, UsageError
-from logctl.common.patterns import checked_patterns, matches_either_reading
+from logctl.common.patterns import checked_patterns, matches, matches_either_reading
 
 _KINDS: Final = {f"{kind}s": kind for kind in PROTECTABLE_KINDS}
 _SECTIONS: Final = ("protected", "topics")
@@ -26,6 +26,12 @@ class ProtectedResources(NamedTuple):
 
     def covers(self, kind: str, name: str) -> bool:
         return matches_either_reading(name, self.patterns.get(kind, ()))
+
+    def match_remark(self, kind: str, name: str) -> str:
+        """Return an explanation if a pattern covers the name only as a regular expression, and otherwise ''."""
+        if matches(name, self.patterns.get(kind, ())):
+            return ""
+        return " (the rule's `.*` matches any text; `[.]*` requires the dot)"
 
 
 class SiteRules(NamedTuple):

@@ -43,4 +43,5 @@ def _of_protected(rules: SiteRules, affected: Iterable[AffectedResource]) -> Ite
         for entry in rules.protected:
             if (is_deletion or not entry.only_deletion) and entry.covers(kind, name):
                 against = " against the deletion of its data" if entry.only_deletion else ""
-                yield f"{kind} {name} is protected{against}: {entry.message} ({entry.where})"
+                remark = entry.match_remark(kind, name)
+                yield f"{kind} {name} is protected{against}{remark}: {entry.message} ({entry.where})"

@@ -14,6 +14,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.scope_patterns import scope_findings
+from logctl.admin.topics.hidden import may_match_hidden_topics
 from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
@@ -84,6 +85,9 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
         is_incomplete[section.name] = failures != earlier
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
+    if "topics" in found and may_match_hidden_topics(session.cluster, scope.of("topics") or (), session.deadline):
+        is_incomplete["topics"] = True
+        left_out.append("topics may be missing, because this user may not describe all topics; narrow --topic")
     if as_far_as_offered:
         left_out += _settings_left_out(session)
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}

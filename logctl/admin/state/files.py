@@ -28,6 +28,7 @@ two owners of one thing would undo each other's changes again and again. All the
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access import users
@@ -39,6 +40,7 @@ from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 from logctl.admin.state.foreign_topics import ForeignTopics, tool_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
+from logctl.admin.wording import listed
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError
 from logctl.common.patterns import matches
@@ -137,13 +139,15 @@ class Owner(NamedTuple):
 
 class Declared(NamedTuple):
     """All files together. `sections`: each owner with the kinds that its files have a list of, even an empty one.
-    `warnings`: what the files of other tools declare, and logctl does not carry out."""
+    `warnings`: what the files of other tools declare, and logctl does not carry out. `spared`: by kind and name,
+    the positions of declarations in unread subfolders; their deletion is refused."""
 
     items: tuple[Item, ...]
     owners: tuple[Owner, ...]
     files: tuple[str, ...] = ()
     sections: frozenset[tuple[str, str]] = frozenset()
     warnings: tuple[str, ...] = ()
+    spared: Mapping[tuple[str, str], str] = {}
 
     @property
     def topics(self) -> list[DeclaredTopic]:
@@ -179,7 +183,7 @@ def thing_of(wanted: object) -> Rule | str:
 # -- reading -----------------------------------------------------------------------------------------------------------
 
 
-def load_state(paths: Iterable[str], *, deletes: bool = False, parameters: Mapping[str, Any] | None = None) -> Declared:
+def load_state(paths: Sequence[str], *, deletes: bool = False, parameters: Mapping[str, Any] | None = None) -> Declared:
     """What the files (and those in the folders) declare. `deletes`: undeclared resources are to be deleted. Raises
     UsageError that names file, line and field."""
     files = files_of(paths)
@@ -187,13 +191,39 @@ def load_state(paths: Iterable[str], *, deletes: bool = False, parameters: Mappi
     if deletes:
         _refuse_valueless_sections(documents)
     declared = declared_in(documents, files)
+    if unread := _in_subfolders(paths, files, parameters or {}):
+        warning = f"subfolders are not read: {listed(list(unread))}; to apply these files, name their folders too"
+        spared = {(item.kind, str(item.wanted)): item.where for items in unread.values() for item in items if deletes}
+        declared = declared._replace(warnings=(*declared.warnings, warning), spared=spared)
     if not declared.owners:
         message = f"no topics, ACLs or other resources are declared in {', '.join(files)}"
         raise UsageError(message, "; ".join(declared.warnings))
     return declared
 
 
-def _documents(files: Sequence[str], given: Mapping[str, Any]) -> Iterator[Value]:
+def _in_subfolders(paths: Sequence[str], files: Sequence[str], given: Mapping[str, Any]) -> dict[str, list[Item]]:
+    """Return the unread YAML files and JSON state files below the folders, with what the valid files declare."""
+    read = {Path(file).resolve() for file in files}
+    unread: dict[str, list[Item]] = {}
+    for folder in filter(Path.is_dir, map(Path, paths)):
+        for file in sorted(folder.glob("*/**/*")):
+            suffix = file.suffix.lower()
+            is_hidden = any(part.startswith(".") for part in file.relative_to(folder).parts)
+            if suffix in (".yaml", ".yml", ".json") and not is_hidden and file.resolve() not in read:
+                items = _items_if_valid(str(file), given)
+                if items or suffix != ".json":
+                    unread[str(file)] = items
+    return unread
+
+
+def _items_if_valid(file: str, given: Mapping[str, Any]) -> list[Item]:
+    try:
+        return list(declared_in(_documents([file], given, allows_unknown=True)).items)
+    except UsageError:
+        return []
+
+
+def _documents(files: Sequence[str], given: Mapping[str, Any], *, allows_unknown: bool = False) -> Iterator[Value]:
     """Yield the documents of the files. Only a file with a section `parameters` has expressions."""
     by_file = {file: read_documents(file) for file in files}
     sections = {
@@ -201,7 +231,7 @@ def _documents(files: Sequence[str], given: Mapping[str, Any]) -> Iterator[Value
         for file, documents in by_file.items()
     }
     known = {name for file in files for section in sections[file] for name in section.pairs()}
-    if unknown := given.keys() - known:
+    if not allows_unknown and (unknown := given.keys() - known):
         hint = f"valid parameters: {', '.join(sorted(known))}" if known else "declare the name under `parameters`"
         raise UsageError(f"no state file has the parameter {min(unknown)}", hint)
     for file, documents in by_file.items():

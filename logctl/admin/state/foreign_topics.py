@@ -29,7 +29,14 @@ def tool_of(document: Value) -> str | None:
     names = document.pairs().keys()
     if "owner" in names:
         return None
-    return STRIMZI if names & {"apiVersion", "kind"} else TOPICCTL if "meta" in names else None
+    if names & {"apiVersion", "kind"} or _is_kustomization(document):
+        return STRIMZI
+    return TOPICCTL if "meta" in names else None
+
+
+def _is_kustomization(document: Value) -> bool:
+    """Return whether the document is Kustomize's own file, in which `apiVersion` and `kind` are optional."""
+    return os.path.basename(document.file) in ("kustomization.yaml", "kustomization.yml", "Kustomization")
 
 
 class ForeignTopics:
@@ -65,6 +72,9 @@ class ForeignTopics:
                 raise fields[name].wrong(message, "apply the topics of one cluster at a time")
 
     def _strimzi(self, resource: Value) -> Iterator[tuple[DeclaredTopic, Value]]:
+        if _is_kustomization(resource):
+            self._omit(resource, "the Kustomization is not applied; for its patches, apply `kubectl kustomize` output")
+            return
         fields = resource.fields(resource.pairs(), required=("apiVersion", "kind"))
         kind, version = fields["kind"].text(), fields["apiVersion"].text()
         if kind in ("List", "KafkaTopicList"):

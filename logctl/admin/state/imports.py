@@ -6,17 +6,18 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.access.acls import Grant
-from logctl.admin.access.quotas import ImportQuotas
+from logctl.admin.access.quotas import ImportQuotas, list_quotas
 from logctl.admin.access.users import refuse_unreadable
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import load
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
-from logctl.admin.state.replication import factor_changes
+from logctl.admin.state.replication import factor_changes, leftover_throttle_warnings
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.client.capabilities import need
+from logctl.client.description import description_of
 from logctl.client.link import NotOffered
 from logctl.common.errors import UsageError
 
@@ -72,8 +73,11 @@ class ApplyFiles(NamedTuple):
         """Raises UsageError for files that cannot be read or contradict each other."""
         declared = load_state(self.paths, deletes=self.delete, parameters=self.parameters)
         _require_apis(session, declared)
+        moves = factor_changes(session, declared, self.move_limits)
+        if moves is None:  # a move removes the throttles that earlier moves have left
+            declared = declared._replace(warnings=(*declared.warnings, *leftover_throttle_warnings(session, declared)))
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
-        state = state._replace(moves=factor_changes(session, declared.topics, self.move_limits))
+        state = state._replace(moves=moves)
         used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
             operations = ServiceOperations([], [], KindPlan([], [], [], [], []))
@@ -97,8 +101,11 @@ def _require_apis(session: Session, declared: Declared) -> None:
         try:
             if parts:
                 need(session.cluster, api, session.deadline)
+                if kind == "quotas" and not description_of(session.cluster, session.deadline).is_standard:
+                    list_quotas(session.cluster, session.deadline)  # some vendors offer the API and refuse its use
         except NotOffered as error:
             error.hint = f"remove {' and '.join(parts)} from the state files for this cluster"
+            error.hint += "".join(f"; {item.where} declares {item}" for item in declared.of(kind)[:1])
             raise
 
 

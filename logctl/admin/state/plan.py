@@ -270,6 +270,11 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
             f"{called} matches `scope.{kind}` in the state files of two owners: {' and '.join(claimants)}; "
             "narrow one of the scopes"
         )
+    elif claimants and (where := declared.spared.get((kind, str(thing)))):
+        part.refused.append(
+            f"--delete would delete {called}, which {where} declares: subfolders are not read, "
+            "so name that folder too, or name the files to apply instead of their folder"
+        )
     elif claimants:
         part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
     return len(claimants) == 1

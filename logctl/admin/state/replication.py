@@ -12,10 +12,14 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.moves.facts import facts_of, with_min_isr
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import reassignments_of
+from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassign import Reassign
 from logctl.admin.state.declared_topic import DeclaredTopic
+from logctl.admin.state.files import Declared
 from logctl.admin.topics.min_isr import planned_min_isr
+from logctl.admin.wording import listed
+from logctl.client.link import NotOffered
 
 
 def has_other_factor(wanted: DeclaredTopic, topic: Topic) -> bool:
@@ -58,16 +62,16 @@ def _stopped_by_failures(plan: Plan) -> Plan:
     return plan._replace(steps=tuple(step._replace(risk=max(step.risk, Risk.DISRUPTIVE)) for step in plan.steps))
 
 
-def factor_changes(session: Session, declared: Sequence[DeclaredTopic], limits: MoveLimits) -> FactorChanges | None:
+def factor_changes(session: Session, declared: Declared, limits: MoveLimits) -> FactorChanges | None:
     """Read what the move needs; None if all topics have their replication factors."""
-    factors = {topic.name: topic.replication_factor for topic in declared if topic.replication_factor}
+    factors = {topic.name: topic.replication_factor for topic in declared.topics if topic.replication_factor}
     if not factors:
         return None
     seen = observe(session, SnapshotRequest(tuple(factors)))
     unfinished = _interrupted_topics(session) if any(topic.leaving for topic in seen.topics.values()) else set()
     moved = [
         wanted
-        for wanted in declared
+        for wanted in declared.topics
         if wanted.name in seen.topics
         and (wanted.name in unfinished or has_other_factor(wanted, seen.topics[wanted.name]))
     ]
@@ -77,8 +81,25 @@ def factor_changes(session: Session, declared: Sequence[DeclaredTopic], limits: 
     if rates and limits.is_default:
         limits = limits._replace(bytes_per_s=min(rates), adapts=False, is_default=False)
     limits = limits._replace(at_once=min((topic.batch for topic in moved if topic.batch), default=None))
-    snapshot = observe(session, Reassign(None, limits).wants())
+    try:
+        snapshot = observe(session, Reassign(None, limits).wants())
+    except NotOffered as error:
+        item = next(item for item in declared.of("topics") if item.wanted is moved[0])
+        present = seen.topics[moved[0].name].replication_factor
+        message = f"{item.where}: {item} has replication factor {present}, not {moved[0].replication_factor}"
+        raise NotOffered(f"{message}: {error.message}", f"declare the replication factor {present}") from error
     return FactorChanges({topic.name: factors[topic.name] for topic in moved}, limits, snapshot)
+
+
+def leftover_throttle_warnings(session: Session, declared: Declared) -> list[str]:
+    """Return a warning for each throttle that a move of declared topics has left behind."""
+    names = {topic.name for topic in declared.topics if topic.replication_factor}
+    return [
+        f"the move of {listed(sorted(topics))} has ended, but the replication throttle of plan {entry.claim.plan_id} "
+        "is still set; remove the throttle with `logctl reassign throttle clear`"
+        for entry in (open_claims(session.cluster, session.deadline) if names else ())
+        if entry.is_left_over and (topics := names & entry.claim.partitions.keys())
+    ]
 
 
 def _interrupted_topics(session: Session) -> set[str]:

@@ -6,6 +6,7 @@ cluster, and names every replica.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
 from typing import Final
 
@@ -17,6 +18,7 @@ from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+from logctl.common.patterns import is_pattern, literal_prefix, matches
 
 _REQUEST_S: Final = 5.0
 
@@ -24,17 +26,31 @@ _REQUEST_S: Final = 5.0
 def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> dict[int, int]:
     """Count the hidden topics of each broker that has any. Brokers that are down or do not report their log directories
     are left out."""
+    return dict(Counter(broker for broker, _ in sorted(_hidden_replicas(cluster, brokers, deadline))))
+
+
+def may_match_hidden_topics(cluster: Cluster, patterns: Collection[str], deadline: Deadline) -> bool:
+    """Return whether a pattern matches a hidden topic, or has a prefix that the user may not describe as a whole."""
+    probes = sorted({f"{literal_prefix(pattern)}logctl-probe" for pattern in patterns if is_pattern(pattern)})
+    if not probes:
+        return False
+    if denied_topics(cluster, probes, deadline):
+        return True
+    hidden = _hidden_replicas(cluster, cluster.brokers, deadline)
+    return any(matches(topic, patterns) and not topic.startswith("__") for _, topic in hidden)
+
+
+def _hidden_replicas(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> set[tuple[int, str]]:
     visible = {topic.name for topic in cluster.refresh(deadline, None).topics}
     running = cluster.brokers.keys() & brokers
     try:
         directories = describe_log_dirs(cluster, deadline.at_most(_REQUEST_S), running).found if running else []
     except LogctlError:
-        return {}
+        return set()
     unlisted = {(directory.broker, replica.topic) for directory in directories for replica in directory.replicas}
     unlisted = {(broker, topic) for broker, topic in unlisted if topic not in visible}
     denied = denied_topics(cluster, sorted({topic for _, topic in unlisted}), deadline) if unlisted else set()
-    counts = {broker: sum((broker, topic) in unlisted for topic in denied) for broker in running}
-    return {broker: count for broker, count in counts.items() if count}
+    return {(broker, topic) for broker, topic in unlisted if topic in denied}
 
 
 def hidden_text(count: int) -> str:

@@ -32,7 +32,9 @@ class TopicUsage(TypedDict):
     retention_ms: Annotated[int | None, "-1: no limit; null: unknown"]
     retention_bytes: Annotated[int | None, "-1: no limit; null: unknown"]
     readers: Annotated[list[ReadingGroup], "the groups with an offset or an assignment in the topic"]
-    readers_complete: Annotated[bool, "whether all groups could be checked"]
+    readers_complete: Annotated[
+        bool, "whether all groups could be checked; false for internal topics: brokers read them"
+    ]
     application: Annotated[str | None, "the Kafka Streams application whose internal topic this is; null: none"]
 
 
@@ -101,7 +103,7 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
     if usage.get("application"):
         lines.append(f"internal topic of the Kafka Streams application {usage['application']}")
     if not usage["readers_complete"]:
-        lines.append("groups that could not be checked may also read the topic")
+        lines.append("brokers, or groups that could not be checked, may also read the topic")
     return lines if lines[1:] else [*lines, "read by no group"]
 
 

@@ -63,8 +63,9 @@ def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -
         sizes = _sizes(cluster, names, deadline.at_most(deadline.left_s / 2))  # last: a slow disk delays later answers
     (figures, failures), (readers, group_failures), (owners, owner_failures) = of_records, of_groups, of_applications
     group_failures |= owner_failures
+    complete = {topic.name for topic in topics if not group_failures and not topic.internal}
     by_topic = {
-        name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), not group_failures, owners.get(name))
+        name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), name in complete, owners.get(name))
         for name in names
     }
     return FoundUsage(by_topic, failures | group_failures)

@@ -196,6 +196,18 @@ def test_an_unknown_lag_is_not_zero(logctl: Logctl, bootstrap: str, pair: str, g
         assert document(logctl, "group", "lag", group)["groups"][0]["total_lag"] is None
 
 
+def test_a_group_on_an_empty_topic_has_no_lag(logctl: Logctl, bootstrap: str, group: str) -> None:
+    logctl("topic", "create", group, "--partitions", "2")
+    with member(bootstrap, group, group, "consumer", partitions=2):
+        [lag] = document(logctl, "group", "lag", group)["groups"]
+    assert (lag["total_lag"], lag["time_lag_ms"]) == (0, 0)
+    [offsets] = document(logctl, "topic", "list", "__consumer_offsets", "--usage")["topics"]
+    assert not offsets["usage"]["readers_complete"]
+    preview = logctl("config", "set", "--topic", "__consumer_offsets", "retention.ms=1d", "--dry-run").out
+    assert "no effect" in preview
+    assert "compact,delete" not in preview
+
+
 def test_the_lag_of_many_groups_is_shown_together(logctl: Logctl, bootstrap: str, pair: str, group: str) -> None:
     for number in range(3):
         commit(bootstrap, f"{group}-{number}", pair, {0: number})

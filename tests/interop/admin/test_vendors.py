@@ -214,6 +214,16 @@ def test_an_export_leaves_out_what_the_user_may_not_read(site, monkeypatch):
     assert "acls are not exported" in exported.err
 
 
+def test_a_refused_declaration_is_named_with_its_position(site, tmp_path):
+    state = tmp_path / "state.yaml"
+    for section in (
+        "quotas: [{client_id: a, limits: {producer_byte_rate: 1MiB}}]",
+        "topics: [{name: orders, replication_factor: 2}]",
+    ):
+        state.write_text(f"owner: shop\n{section}")
+        assert "state.yaml:2" in site.run("confluent-cloud", f"state plan {state}", 1).err
+
+
 def test_topics_without_replica_lists_can_be_created_exported_and_planned(site, tmp_path):
     assert "cannot be verified" in site.run("event-hubs", "topic create hub --replication-factor 2").err
     (tmp_path / "state.yaml").write_bytes(site.run("event-hubs", "state export").data)

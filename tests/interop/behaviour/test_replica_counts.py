@@ -33,6 +33,9 @@ def test_a_topic_gets_more_replicas_and_fewer(logctl: Logctl, fresh: Fresh, refe
     assert "no replica has to move" in logctl("topic", "alter", name, "--replication-factor", "3", "-y").err
     logctl("topic", "alter", name, "--replication-factor", "2", *BESIDE_OTHER_TESTS, "-y")
     assert replicas(reference, name) == [2, 2]
+    assert "without a throttle" not in logctl("audit", "undo", "last", "--dry-run").out
+    logctl("audit", "undo", "last", "-y")
+    settles(lambda: replicas(reference, name), [3, 3])
     refused = logctl("topic", "alter", name, "--replication-factor", "4", "-y", code=5)
     assert "4 replicas per partition: the number of running brokers is 3" in refused.err
 

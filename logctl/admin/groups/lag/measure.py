@@ -23,7 +23,7 @@ from collections.abc import Collection, Container, Iterable, Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
+from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP, FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses, repartition_topics
@@ -163,9 +163,11 @@ class GroupLag(NamedTuple):
 
     @property
     def total(self) -> int | None:
-        """Return the sum of the known lags, or None if no lag is known."""
+        """Return the sum of the known lags, 0 if there is nothing to read, or None if no lag is known."""
         known = [lag for lag in (entry.lag for entry in self.partitions) if lag is not None]
-        return sum(known) if known else None
+        if known or self.group.name == PLAYBOOK_LOCK_GROUP:
+            return sum(known)
+        return 0 if self.partitions and not any(entry.is_unmeasured for entry in self.partitions) else None
 
     @property
     def repartition_lag(self) -> int | None:

@@ -34,3 +34,9 @@ def test_nested_values_are_shown_as_json() -> None:
     assert shown(readers) == '[[], [{"lag": null, "running": false}]]'
     assert shown_lines(readers) == '[]\n[{"lag": null, "running": false}]'
     assert shown(["a", 1, True, None]) == "a, 1, true, null"
+
+
+def test_a_null_operand_is_named() -> None:
+    with pytest.raises(OperationFailed, match="`records` is null for quiet") as caught:
+        expression("lags.all(g, g.records < 9)").truth({"lags": [{"group": "quiet", "records": None}]})
+    assert not isinstance(caught.value, FaultyExpression)

@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import Step
 from logctl.admin.rules import topic_forecast
 from logctl.admin.rules.affected import affected_by_step, affected_by_transition
 from logctl.admin.rules.conditions import TopicCondition, checked_expression
-from logctl.admin.rules.rules_file import read_rules
+from logctl.admin.rules.rules_file import ProtectedResources, read_rules
 from logctl.common.errors import UsageError
 
 
@@ -100,3 +100,9 @@ def test_only_a_move_that_drops_replicas_affects_a_topic(monkeypatch, replicas, 
     steps = [Step("replicas.move", "", {"partitions": [["a", 1, replicas]]})]
     transitions = topic_forecast.TopicForecast(None, steps).advance(steps)
     assert [entry.after["replication_factor"] for entry in transitions if [*affected_by_transition(entry)]] == factors
+
+
+def test_a_match_as_a_regular_expression_is_explained():
+    entry = ProtectedResources({"topic": ["pay.*"]}, False, "", "")
+    assert "`[.]*` requires the dot" in entry.match_remark("topic", "pay-test.x")
+    assert not entry.match_remark("topic", "pay.x")

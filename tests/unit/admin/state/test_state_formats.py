@@ -13,7 +13,7 @@ from unit.admin.state.test_state_plans import seen, sentences
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import load_state
 from logctl.admin.state.plan import ApplyState
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 WITH_PARAMETERS = """\
 parameters:
@@ -130,3 +130,21 @@ def test_a_topicctl_file_is_read_and_its_placement_is_named(load):
 def test_a_mistake_is_refused(load, text, parameters, complaint):
     with pytest.raises(UsageError, match=complaint):
         load(text, **parameters)
+
+
+def test_a_kustomization_needs_no_kind(load, tmp_path):
+    (tmp_path / "kustomization.yaml").write_text("resources: [0.yaml]")
+    declared = load(STRIMZI)
+    assert wanted(declared) == [ORDERS]
+    assert "Kustomization is not applied" in declared.warnings[0]
+
+
+def test_what_a_subfolder_declares_is_not_deleted(load, tmp_path):
+    (tmp_path / "team").mkdir()
+    (tmp_path / "team/orders.yaml").write_text(STRIMZI)
+    (tmp_path / "team/schema.json").write_text('{"type": "string"}')
+    declared = load("owner: strimzi\nscope: {topics: ['*']}")
+    assert "not read: team/orders.yaml;" in ApplyState(declared).plan(seen(topic("Orders"))).warnings[0]
+    with pytest.raises(OperationFailed, match=r"topic Orders, which team/orders\.yaml:1 declares"):
+        ApplyState(load_state(["."], deletes=True), delete=True).plan(seen(topic("Orders")))
+    assert not load_state([".", "team/orders.yaml"]).warnings
