@@ -26,6 +26,7 @@ from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.segment_size import effective_segment_bytes
+from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
@@ -108,8 +109,8 @@ def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
         message = f"retention.ms and retention.bytes have no effect on {named}: {_POLICY} does not include delete"
         advice = f"set {_POLICY}=compact,delete to also delete old records, including the latest record of a key"
-        if any(topic.startswith("__") for topic in topics):
-            advice = f"keep the {_POLICY} of internal topics: the brokers need the latest record of each key"
+        if any(topic.startswith("_") for topic in topics) or service_topics(session.cluster, topics, session.deadline):
+            advice = f"keep the {_POLICY} of internal topics: brokers and services need the latest record of each key"
         yield warning("retention-unused", message, advice, topics=topics)
 
 

@@ -12,7 +12,7 @@ from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.session import Session
-from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep, RemoteStep
+from logctl.admin.playbooks.model import UNCHANGED, ChangeStep, LoopStep, Playbook, PlaybookStep, RemoteStep
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
 from logctl.admin.playbooks.projection import joined
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
@@ -82,6 +82,10 @@ class PlansToTakeBack:
         """Return whether the step had made a change that was still in effect when the rollback began."""
         return any(plan.part_of == f"{self._run_id}:{key}" for plan in self._plans)
 
+    def needs_own_undo(self, taken: StepToTakeBack) -> bool:
+        """Return whether the step has `undo` steps, and is not a change that had nothing to do."""
+        return bool(taken.step.undo) and (taken.done.value != UNCHANGED or self.has_any(taken.done.key))
+
     def leave(self, plan: JournalledPlan) -> None:
         """The step has no undo."""
         self._left.append(plan)
@@ -128,7 +132,7 @@ def plan_rollback(session: Session, playbook: Playbook, record: PlaybookRecord) 
 
 def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBack) -> Iterator[PlannedStep]:
     key, title = one.done.key, one.done.title
-    if one.step.undo:
+    if one.step.undo and plans.needs_own_undo(one):
         sentence = f"the rollback will run the `undo` steps of playbook step {key}"
         yield PlannedStep(key, title, LATER, (sentence,), risk=worst(one.step.undo))
     elif isinstance(one.step.kind, RemoteStep):

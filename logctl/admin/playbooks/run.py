@@ -327,7 +327,8 @@ class PlaybookRun:
                 raise _TakeItBack(error) from None
             raise
         attempt = self._step_records[key].attempt
-        done = self._note(PlaybookStepRecord(key, title, DONE, value if step.register else None, attempt=attempt))
+        kept = value if step.register or (step.undo and value == UNCHANGED) else None
+        done = self._note(PlaybookStepRecord(key, title, DONE, kept, attempt=attempt))
         if isinstance(step.kind, ChangeStep):
             done = done._replace(is_unnamed=title == f"{step.kind.noun} {step.kind.verb}")
         if not isinstance(step.kind, TellStep):
@@ -537,14 +538,14 @@ class PlaybookRun:
         variables = PlaybookVariables(self._values)
         for one in list(steps_to_take_back(self._playbook.steps, self._whole_record(), variables)):
             stays = ""
-            if one.step.undo:
+            if one.step.undo and plans.needs_own_undo(one):
                 yield from self._steps(one.step.undo, f"{one.done.key}.undo.", one.variables)
             elif isinstance(one.step.kind, RemoteStep):
                 stays = NO_UNDO
             else:
                 stays = yield from self._change_back(one, plans)
             state = STAYS if stays else TAKEN_BACK
-            is_unchanged = not one.step.undo and not plans.has_any(one.done.key)
+            is_unchanged = not plans.needs_own_undo(one) and not plans.has_any(one.done.key)
             remark = stays or ("the step left no change to undo" if is_unchanged else "")
             yield self._note(one.done._replace(state=state, error=stays), *filter(None, [remark]))
 

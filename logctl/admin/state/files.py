@@ -27,7 +27,9 @@ two owners of one thing would undo each other's changes again and again. All the
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -191,7 +193,7 @@ def load_state(paths: Sequence[str], *, deletes: bool = False, parameters: Mappi
     if deletes:
         _refuse_valueless_sections(documents)
     declared = declared_in(documents, files)
-    if unread := _in_subfolders(paths, files, parameters or {}):
+    if unread := _in_subfolders(paths, files, parameters or {}, deletes):
         warning = f"subfolders are not read: {listed(list(unread))}; to apply these files, name their folders too"
         spared = {(item.kind, str(item.wanted)): item.where for items in unread.values() for item in items if deletes}
         declared = declared._replace(warnings=(*declared.warnings, warning), spared=spared)
@@ -201,7 +203,9 @@ def load_state(paths: Sequence[str], *, deletes: bool = False, parameters: Mappi
     return declared
 
 
-def _in_subfolders(paths: Sequence[str], files: Sequence[str], given: Mapping[str, Any]) -> dict[str, list[Item]]:
+def _in_subfolders(
+    paths: Sequence[str], files: Sequence[str], given: Mapping[str, Any], deletes: bool
+) -> dict[str, list[Item]]:
     """Return the unread YAML files and JSON state files below the folders, with what the valid files declare."""
     read = {Path(file).resolve() for file in files}
     unread: dict[str, list[Item]] = {}
@@ -210,16 +214,21 @@ def _in_subfolders(paths: Sequence[str], files: Sequence[str], given: Mapping[st
             suffix = file.suffix.lower()
             is_hidden = any(part.startswith(".") for part in file.relative_to(folder).parts)
             if suffix in (".yaml", ".yml", ".json") and not is_hidden and file.resolve() not in read:
-                items = _items_if_valid(str(file), given)
+                items = _items_if_valid(str(file), given, deletes)
                 if items or suffix != ".json":
                     unread[str(file)] = items
     return unread
 
 
-def _items_if_valid(file: str, given: Mapping[str, Any]) -> list[Item]:
+def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
+    """Return what a file declares. With `deletes`, raises UsageError for an invalid file that declares topics."""
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
-    except UsageError:
+    except UsageError as error:
+        with suppress(OSError):
+            if deletes and re.search(rb"(?m)^topics:|KafkaTopic", Path(file).read_bytes()):
+                hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
+                raise UsageError(error.message, hint) from error
         return []
 
 

@@ -130,3 +130,15 @@ def test_a_rollback_refuses_another_cluster_before_it_plans_an_undo_step(shell: 
         other = PlaybookShell(shell.commands, node.address, shell.home)
         other("topic", "create", name)
         assert "was made for cluster" in other("playbook", "rollback", shell.last["name"], "-y", code=2).err
+
+
+def test_the_undo_of_a_change_that_had_nothing_to_do_does_not_run(shell: PlaybookShell, name) -> None:
+    undo = f"{{change: topic delete, with: {{topics: {name}}}}}"
+    path = shell.write(f"  - {{change: topic create, with: {{topic: {name}, if_not_exists: true}}, undo: [{undo}]}}\n")
+    shell("playbook", "run", path, "-y")
+    first = shell.last["name"]
+    shell("playbook", "run", path, "-y")
+    assert "left no change to undo" in shell("playbook", "rollback", "last", "-y").out
+    assert shell.topic(name)
+    shell("playbook", "rollback", first, "-y")
+    assert not shell.topic(name)
