@@ -138,7 +138,7 @@ def test_the_undo_of_a_change_that_had_nothing_to_do_does_not_run(shell: Playboo
     shell("playbook", "run", path, "-y")
     first = shell.last["name"]
     shell("playbook", "run", path, "-y")
-    assert "left no change to undo" in shell("playbook", "rollback", "last", "-y").out
+    assert "left no change to undo" in shell("playbook", "rollback", "last", "-y").err
     assert shell.topic(name)
     shell("playbook", "rollback", first, "-y")
     assert not shell.topic(name)
