@@ -12,7 +12,7 @@ API is first asked for.
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cache
+from functools import cache, lru_cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -203,6 +203,7 @@ def refused(request: Request[Any], error: WireError) -> Message | None:
     return answer
 
 
+@lru_cache(maxsize=256)
 def refusal(api_key: int, version: int, *, at_controller: bool = False) -> str:
     """Why a request with this header cannot be read, as the end of a sentence for the node's log; empty when it can."""
     if api_key not in (SERVED_BY_CONTROLLER if at_controller else SERVED):

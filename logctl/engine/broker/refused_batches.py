@@ -43,15 +43,15 @@ class _NextBatch(NamedTuple):
 class RefusedBatches:
     """The last refused batch of each partition on one connection. `count`: how many were recorded."""
 
-    __slots__ = ("_refusals", "count")
+    __slots__ = ("count", "refusals")
 
     def __init__(self) -> None:
         self.count = 0
-        self._refusals: dict[RequestedPartition, tuple[_NextBatch, int]] = {}
+        self.refusals: dict[RequestedPartition, tuple[_NextBatch, int]] = {}
 
     def check(self, partition: RequestedPartition, batch: memoryview) -> None:
         """Raises WireError if the batch directly follows a refused batch."""
-        refusal = self._refusals.pop(partition, None) if self._refusals else None
+        refusal = self.refusals.pop(partition, None) if self.refusals else None
         if refusal is None or len(batch) < HEADER_BYTES:
             return
         (expected, code), header = refusal, read_header(batch)
@@ -64,8 +64,8 @@ class RefusedBatches:
         header = read_header(batch)
         if header.producer_id < 0 or len(partition[0]) > MAX_LENGTH:
             return
-        if len(self._refusals) >= _PARTITIONS_MAX:
-            self._refusals.clear()
+        if len(self.refusals) >= _PARTITIONS_MAX:
+            self.refusals.clear()
         sequence = (header.base_sequence + header.last_offset_delta + 1) & MAX_SEQUENCE
-        self._refusals[partition] = _NextBatch(header.producer_id, header.producer_epoch, sequence), code
+        self.refusals[partition] = _NextBatch(header.producer_id, header.producer_epoch, sequence), code
         self.count += 1

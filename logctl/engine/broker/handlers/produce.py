@@ -22,9 +22,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partition_lookup import leader_of, replica_of, topic_name
 from logctl.engine.broker.partitions.delayed_produce import AfterReplication, DelayedProduce
@@ -72,6 +72,7 @@ _SAYS_NOTHING_OF_THE_LOG: Final = {
     errors.UNKNOWN_TOPIC_OR_PARTITION,
 }
 """Refusals that leave the log start offset out; all others have it in Apache Kafka."""
+_NO_LEADER: Final = LeaderIdAndEpoch()
 _ZSTD: Final = 4
 _ZSTD_FROM: Final = 7
 _PORTION: Final = 512
@@ -80,7 +81,8 @@ _FIRST_APPEND: Final = 32
 """The appends that one counts as if it has to open the log or to create the segment file."""
 
 
-class ProduceOutcome(NamedTuple):
+@dataclass(slots=True)
+class ProduceOutcome:
     """What became of one partition. `replica` is where its batch was appended, None when it was refused."""
 
     answer: PartitionProduceResponse
@@ -133,10 +135,28 @@ def _answer(
 def _produce_all(
     broker: Broker, request: Request[ProduceRequest], check: ProduceCheck | None, now_ms: int
 ) -> list[tuple[TopicProduceData, list[ProduceOutcome]]]:
-    return [
-        (topic, [_produce(broker, request, topic, data, check, now_ms) for data in topic.partition_data])
-        for topic in request.body.topic_data
-    ]
+    return [(topic, _produce_topic(broker, request, topic, check, now_ms)) for topic in request.body.topic_data]
+
+
+def _produce_topic(
+    broker: Broker, request: Request[ProduceRequest], topic: TopicProduceData, check: ProduceCheck | None, now_ms: int
+) -> list[ProduceOutcome]:
+    """Append a topic's batches. Once a batch was appended, the topic's checks are not repeated for usual batches."""
+    outcomes, name, refused_batches = [], "", request.peer.refused_batches
+    for data in topic.partition_data:
+        replica = broker.replicas.get(name, data.index) if name else None
+        if replica is not None and data.records and not _attributes(data.records) & TRANSACTIONAL:
+            outcome = _append(broker, request, replica, data, now_ms)
+            if outcome.replica is None:
+                refused_batches.record(
+                    (topic.name, topic.topic_id, data.index), data.records, outcome.answer.error_code
+                )
+        else:
+            outcome = _produce(broker, request, topic, data, check, now_ms)
+        is_usual = request.version >= _ZSTD_FROM and not refused_batches.refusals
+        name = outcome.replica.topic if is_usual and outcome.replica is not None else ""
+        outcomes.append(outcome)
+    return outcomes
 
 
 def _exceeds_a_portion(broker: Broker, body: ProduceRequest) -> bool:
@@ -355,11 +375,9 @@ def _append(
         return ProduceOutcome(answer, None, waits=False)
     if appended.duplicate:
         _count_unappended(broker, replica, errors.NONE)
-    answer = PartitionProduceResponse(
-        data.index, errors.NONE, appended.base_offset, appended.log_append_time_ms, appended.log_start_offset
-    )
-    waits = replica.must_wait(request.body.acks, appended.last_offset)
-    return ProduceOutcome(answer, replica, waits, appended.last_offset)
+    base_offset, last_offset, time_ms, start_offset, _ = appended
+    answer = PartitionProduceResponse(data.index, errors.NONE, base_offset, time_ms, start_offset, [], None, _NO_LEADER)
+    return ProduceOutcome(answer, replica, replica.must_wait(request.body.acks, last_offset), last_offset)
 
 
 def _count_unappended(broker: Broker, replica: Replica, code: int) -> None:
