@@ -13,10 +13,11 @@ partitions of the response. In a session those are the ones with data, an error,
 last response, or since the request's own, as followers send them (KIP-1166). Partitions that gave data go to the end of
 the order, so that a client whose limit is always used up by the first ones gets to the others too.
 
-Another node fetches thousands of partitions of which few move. Its session reads only those that are *restless*: named
-by the request, stirred since, or not in a response yet. When an in-sync follower has everything, the partition rests
-until its replica moves (`CachedPartition` watches it), and each request counts as a fetch of it from the same
-offset. From time to time all of them are read. A node has one session: it ends when it begins another.
+Of a session's partitions, few move between two requests. So a session reads only those that are *restless*: named by
+the request, changed since, or not in a response yet. When a consumer or an in-sync follower has everything, the
+partition rests until its replica moves (`CachedPartition` watches the replica), and each request counts as a fetch of
+the partition from the same offset. All partitions are read from time to time, and a consumer's also after each change
+of the metadata, which may have taken away a permission. A node has one session, which ends when it begins another.
 
 Room is limited. A new session takes the place of the one unused for the longest time, if that is more than two minutes;
 else of the smallest that has lived for two minutes and is smaller than itself.
@@ -44,6 +45,7 @@ _NOT_SAID: Final = (1 << 63) - 1
 _EPOCH_MAX: Final = (1 << 31) - 1
 _CLIENT: Final = -1
 _READ_ALL_MS: Final = 10_000
+_READ_ALL_FOR_CLIENT_MS: Final = 1000
 
 Key = tuple[str | bytes, int]
 """The topic's name, or its id where the request speaks of ids, and the partition."""
@@ -52,7 +54,9 @@ Key = tuple[str | bytes, int]
 class CachedPartition(Watcher):
     """A partition to read, as the client asked for it, and what the last response said about it."""
 
-    __slots__ = ("asked", "high_watermark", "log_start_offset", "name", "replica", "session", "topic_id")
+    __slots__ = ("asked", "high_watermark", "key", "log_start_offset", "name", "replica", "session", "topic_id")
+
+    is_fetch = True
 
     def __init__(self, name: str, topic_id: bytes, asked: FetchPartition) -> None:
         self.name = name
@@ -62,11 +66,21 @@ class CachedPartition(Watcher):
         self.log_start_offset = -1
         self.session: FetchSession | None = None
         self.replica: Replica | None = None
-        """What is watched for a session of another node."""
+        """What is watched for a session."""
+        self.key: Key = (name if topic_id == ZERO_UUID else topic_id), asked.partition
 
-    @property
-    def key(self) -> Key:
-        return (self.name if self.topic_id == ZERO_UUID else self.topic_id), self.asked.partition
+    def is_caught_up(self) -> bool:
+        """Return whether a consumer asks the leader for the high watermark, and knows the partition's offsets."""
+        replica, asked = self.replica, self.asked
+        return (
+            replica is not None
+            and not replica.refusal
+            and replica.awake
+            and asked.fetch_offset == replica.high_watermark == self.high_watermark
+            and replica.log.start_offset == self.log_start_offset
+            and asked.current_leader_epoch in (-1, replica.leader_epoch)
+            and asked.last_fetched_epoch < 0
+        )
 
     def note(self, data: PartitionData) -> bool:
         """Whether a response must have this, remembering that it does.
@@ -121,6 +135,7 @@ class FetchSession:
         "created_ms",
         "epoch",
         "follower",
+        "metadata_offset",
         "parked",
         "read_all_ms",
         "restless",
@@ -134,30 +149,37 @@ class FetchSession:
         self, by_id: bool, wanted: dict[Key, CachedPartition], now_ms: int, follower: int, broker_epoch: int
     ) -> None:
         self.session_id = NO_SESSION
-        self.tells_marks = False
+        self.tells_marks = follower == _CLIENT
         self.by_id = by_id
         self.wanted = wanted
         self.follower = follower
         self.broker_epoch = broker_epoch
-        self.restless = wanted if follower == _CLIENT else dict(wanted)
-        """Those that must be read: of a client all."""
+        self.restless = dict(wanted)
+        """The partitions that must be read."""
+        self.metadata_offset = -1
+        """The applied metadata when all partitions of a client were last read."""
         self.parked: DelayedOperation | None = None
         """The request that waits for something to move."""
         self.epoch = 1
         self.created_ms = self.used_ms = self.read_all_ms = now_ms
 
     def update(self, body: FetchRequest, now_ms: int) -> None:
-        """What a request says that goes on."""
-        for one in _named(body):
-            known = self.wanted.get(one.key)
-            if known is None:
-                known = self.wanted[one.key] = one
-            else:
-                known.asked = one.asked
-                if one.asked.high_watermark != _NOT_SAID:
-                    known.high_watermark = one.asked.high_watermark
-            self.wake(known)
-        for key in _forgotten(body):
+        """Take the changes of an incremental request."""
+        for topic in body.topics:
+            topic_key = topic.topic if topic.topic_id == ZERO_UUID else topic.topic_id
+            for asked in topic.partitions:
+                known = self.wanted.get((topic_key, asked.partition))
+                if known is None:
+                    known = self.wanted[topic_key, asked.partition] = CachedPartition(
+                        topic.topic, topic.topic_id, asked
+                    )
+                else:
+                    known.asked = asked
+                    if asked.high_watermark != _NOT_SAID:
+                        known.high_watermark = asked.high_watermark
+                if known.key not in self.restless:
+                    self.wake(known)
+        for key in _forgotten(body) if body.forgotten_topics_data else ():
             known = self.wanted.pop(key, None)
             if known is not None:
                 self.restless.pop(key, None)
@@ -165,6 +187,15 @@ class FetchSession:
         if self.follower != _CLIENT:
             self._read_all_where_due(body.replica_state.replica_epoch, now_ms)
         self.used_ms = now_ms
+
+    def rest_caught_up(self, metadata_offset: int) -> None:
+        """Let a consumer's partitions without news rest, unless all are due to be read and checked again."""
+        if metadata_offset == self.metadata_offset and self.used_ms - self.read_all_ms < _READ_ALL_FOR_CLIENT_MS:
+            for partition in list(filter(CachedPartition.is_caught_up, self.restless.values())):
+                del self.restless[partition.key]
+        else:
+            self.metadata_offset, self.read_all_ms = metadata_offset, self.used_ms
+            self.restless.update(self.wanted)
 
     def _read_all_where_due(self, broker_epoch: int, now_ms: int) -> None:
         if now_ms - self.read_all_ms >= _READ_ALL_MS or broker_epoch != self.broker_epoch:
@@ -181,6 +212,8 @@ class FetchSession:
         self.wake(one)
         if self.parked is not None and not self.parked.done:
             waiting.look_at(self.parked)
+        elif self.follower == _CLIENT:
+            one.unwatch()  # until the next read, so that an abandoned session costs nothing
 
     def wake(self, one: CachedPartition) -> None:
         """It is to be read again."""
@@ -194,12 +227,13 @@ class FetchSession:
 
     def close(self) -> None:
         """Nothing is watched any more."""
+        self.restless.clear()
         for one in self.wanted.values():
             one.unwatch()
 
 
 class SessionlessFetchContext:
-    """A fetch outside of a session. `session` is that of another node, or None."""
+    """A fetch outside of a session. `session` is the session that watches the replicas, if any."""
 
     session: FetchSession | None = None
 
@@ -247,7 +281,7 @@ class IncrementalFetchContext(SessionlessFetchContext):
         super().__init__(session.restless)
         self._session = session
         self._epoch = session.epoch
-        self.session = session if session.follower != _CLIENT else None
+        self.session = session
 
     @property
     def is_empty(self) -> bool:
@@ -262,17 +296,12 @@ class IncrementalFetchContext(SessionlessFetchContext):
         for wanted, data in results:
             if wanted.note(data):
                 news.append((wanted, data))
-            if data.records:
-                self._to_the_end(wanted)
+                if data.records and self._wanted.pop(wanted.key, None) is not None:
+                    self._wanted[wanted.key] = wanted
         return self._session.session_id, news
 
     def reply_nothing(self, now_ms: int) -> int:
         return self.reply([], now_ms)[0]
-
-    def _to_the_end(self, wanted: CachedPartition) -> None:
-        key = wanted.key
-        if self._wanted.pop(key, None) is not None:
-            self._wanted[key] = wanted
 
 
 class FetchSessions:

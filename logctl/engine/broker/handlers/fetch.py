@@ -108,8 +108,10 @@ def handle(broker: Broker, request: Request[FetchRequest], now_ms: int) -> Answe
         return fetching.answer(now_ms)
     parked = ParkedFetch(fetching, now_ms + wait_ms)
     if context.session is not None:
+        if context.session.parked is not None and not context.session.parked.done:
+            broker.waiting.hasten(context.session.parked.request, now_ms)
         context.session.parked = parked
-        context.session.tells_marks = chooses_by_rack(broker)
+        context.session.tells_marks = fetching.tells_marks
     broker.waiting.park(parked)
     return PARKED
 
@@ -155,6 +157,8 @@ class Fetching:
     ) -> None:
         self.request = request
         self.follower = _follower_id(request.body)
+        self.tells_marks = self.follower == _NOT_A_REPLICA or chooses_by_rack(broker)
+        """Whether a new high watermark is a reason to read again."""
         self._now_ms: int | None = now_ms
         self.replicas: list[Replica] = []
         self.broker = broker
@@ -167,6 +171,8 @@ class Fetching:
         self._results: list[Read] = []
         self._consumed: list[tuple[str, int]] = []
         """The topic and the bytes of each partition with records for a consumer."""
+        self._allowed: dict[str | bytes, str] = {}
+        """The names of the topics that the current `read` has found and may read, by name or id."""
         self._bytes = 0
         self._throttled_bytes = 0
         self._full = 0
@@ -184,9 +190,11 @@ class Fetching:
 
     def read(self) -> None:
         """Read every partition again that may have something new."""
-        self._results, self.replicas, self._consumed = [], [], []
+        self._results, self.replicas, self._consumed, self._allowed = [], [], [], {}
         self._bytes = self._throttled_bytes = self._full = 0
         self._urgent = self.awaits_remote = False
+        if self._context.session is not None and self.follower == _NOT_A_REPLICA:
+            self._context.session.rest_caught_up(self.broker.metadata.applied_offset)
         for wanted in self._context.wanted:
             try:
                 result = self._read(wanted)
@@ -247,15 +255,17 @@ class Fetching:
     def _read(self, wanted: CachedPartition) -> PartitionData:
         asked = wanted.asked
         replica = self._find(wanted)
-        self._check_serving(replica, asked)
+        if replica.refusal or asked.current_leader_epoch != replica.leader_epoch:
+            self._check_serving(replica, asked)
         session = self._context.session
         if session is None:
             self.replicas.append(replica)
         else:
             wanted.watch(session, replica)
+        if replica.outline is not None and session is not None and self.follower != _NOT_A_REPLICA:
             if replica.has_nothing_for(asked.fetch_offset, asked.last_fetched_epoch):
                 return self._data_from_outline(replica, wanted)
-            if replica.outline is not None and replica.has_less_for(asked.fetch_offset, asked.last_fetched_epoch):
+            if replica.has_less_for(asked.fetch_offset, asked.last_fetched_epoch):
                 parting = EpochEndOffset(replica.outline.last_epoch, replica.outline.end_offset)
                 return PartitionData(asked.partition, diverging_epoch=parting, aborted_transactions=None, records=b"")
         if asked.last_fetched_epoch >= 0:
@@ -272,7 +282,7 @@ class Fetching:
         stable = replica.last_stable_offset
         committed = self.request.body.isolation_level == READ_COMMITTED
         up_to = stable if committed else replica.high_watermark
-        nearer = nearest(self.broker, self.request, replica, asked.fetch_offset)
+        nearer = nearest(self.broker, self.request, replica, asked.fetch_offset) if self.request.body.rack_id else None
         try:
             found = self._batches(asked, replica, up_to) if nearer is None else None
         except WireError as error:
@@ -324,7 +334,7 @@ class Fetching:
         self._note_progress(replica, asked)
         if wanted.log_start_offset not in (_UNDEFINED, replica.log.start_offset):
             self._urgent = True
-        if wanted.high_watermark < replica.high_watermark and chooses_by_rack(self.broker):
+        if wanted.high_watermark < replica.high_watermark and self.tells_marks:
             self._urgent = True
         stable = replica.last_stable_offset
         if found is None or self._is_held_back(replica, found.length):
@@ -403,9 +413,12 @@ class Fetching:
 
     def _find(self, wanted: CachedPartition) -> Replica:
         broker = self.broker
-        name = topic_name(broker.metadata.image, wanted.name, wanted.topic_id)
-        if not self.request.from_node and not broker.may(self.request, AclOperation.READ, AclResource.TOPIC, name):
-            raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
+        name = self._allowed.get(wanted.key[0])
+        if name is None:
+            name = topic_name(broker.metadata.image, wanted.name, wanted.topic_id)
+            if not self.request.from_node and not broker.may(self.request, AclOperation.READ, AclResource.TOPIC, name):
+                raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
+            self._allowed[wanted.key[0]] = name
         return replica_of(broker, name, wanted.asked.partition)
 
     def _failed(self, wanted: CachedPartition, error: WireError) -> PartitionData:
@@ -436,7 +449,7 @@ class ParkedFetch(DelayedOperation):
 
     __slots__ = ("_fetching",)
 
-    may_be_hastened = True
+    is_fetch = may_be_hastened = True
 
     def __init__(self, fetching: Fetching, deadline_ms: int) -> None:
         tier = fetching.broker.tier

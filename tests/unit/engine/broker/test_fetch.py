@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from support.fakes.in_memory_broker import InMemoryBroker, batch, values
 
+from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.request import PARKED
 from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
@@ -266,6 +267,41 @@ def test_a_fetch_that_cannot_be_answered_better_by_waiting_does_not_wait(room: I
         FetchRequest(max_wait_ms=500, min_bytes=1, session_epoch=-1),
     ):
         assert room.ask(request, BY_NAME) is not PARKED
+
+
+def resting_session(room: InMemoryBroker) -> int:
+    """Begin a session of three partitions, which rest from epoch 2 on."""
+    session = room.answer(fetch(partitions=(0, 1, 2), session_epoch=0), BY_NAME).session_id
+    assert not room.answer(fetch(partitions=(), session_id=session, session_epoch=1), BY_NAME).responses
+    return session
+
+
+def test_a_consumers_session_reads_only_the_partitions_that_have_moved(room, monkeypatch) -> None:
+    session, read, genuine = resting_session(room), [], Replica.read
+    monkeypatch.setattr(
+        Replica, "read", lambda replica, *more: read.append(replica.partition) or genuine(replica, *more)
+    )
+    assert room.ask(fetch(partitions=(), max_wait_ms=500, session_id=session, session_epoch=2), BY_NAME) is PARKED
+    produce(room, b"a", partition=1)
+    assert ([len(only(response).records) for response in room.answers()], read) == ([len(batch(b"a"))], [1])
+
+
+def test_a_session_without_a_waiting_fetch_stops_watching_and_misses_no_record(room) -> None:
+    session = resting_session(room)
+    assert not room.answer(fetch(partitions=(), session_id=session, session_epoch=2), BY_NAME).responses
+    produce(room, b"a", partition=2)
+    assert room.replicas.get("orders", 2).watchers is None
+    produce(room, b"b", partition=2)
+    response = room.answer(fetch(partitions=(), session_id=session, session_epoch=3), BY_NAME)
+    assert values(only(response).records) == [b"a", b"b"]
+
+
+def test_a_resting_partition_gives_no_records_after_its_permission_is_gone(room, monkeypatch) -> None:
+    session = resting_session(room)
+    assert room.ask(fetch(partitions=(), max_wait_ms=500, session_id=session, session_epoch=2), BY_NAME) is PARKED
+    monkeypatch.setattr(room.broker, "may", lambda request, *resource: request.api_key != FetchRequest.api_key)
+    produce(room, b"a")
+    assert [only(response).error_code for response in room.answers()] == [errors.TOPIC_AUTHORIZATION_FAILED]
 
 
 def test_a_session_that_went_on_while_its_fetch_waited_is_told(room: InMemoryBroker) -> None:
