@@ -54,6 +54,7 @@ from logctl.engine.controller.versions import (
 from logctl.engine.listeners.between_nodes import check_cluster_member, inter_broker_of
 from logctl.engine.listeners.settings import PROTOCOLS
 from logctl.engine.log.disk import Disk, DiskFault
+from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.log.log import Log
 from logctl.engine.quorum.raft import Timing
 from logctl.engine.quorum.voters import VoterEndpoint
@@ -103,6 +104,8 @@ class NodeComponents:
         self.directories = [
             LogDir(disk, path, identity.directory_id) for path, identity in zip(paths, identities, strict=True)
         ]
+        if self.directories[0].fault is not None:
+            raise self.directories[0].fault
         self.settings_listeners: list[Callable[[], None]] = []
         """Called when settings have changed while the node runs."""
         self.appends = Appends(wall)
@@ -122,6 +125,8 @@ class NodeComponents:
             log_event=log_event,
             new_id=new_uuid,
         )
+        if settings.flush_on_acks:
+            self.replicas.files.journals = {path: FlushJournal(disk, path, new_uuid) for path in paths}
         self.broker = Broker(
             node_id=settings.node_id,
             cluster_id=self.cluster_id,
@@ -337,6 +342,7 @@ class NodeComponents:
         registered = self.metadata.image.brokers.get(self.settings.node_id)
         self.broker.cleaner.close()
         self.replicas.close()
+        self._close_journals()
         if not self.is_clustered:
             self._shut_down_broker()
         self.metadata.listeners.clear()
@@ -346,6 +352,13 @@ class NodeComponents:
                 self._run_logging_faults(
                     partial(directory.mark_clean, registered.epoch if registered else -1), directory
                 )
+
+    def _close_journals(self) -> None:
+        for directory in self.directories:
+            if (journal := self.replicas.files.journals.get(directory.path)) is not None:
+                if not directory.failed:
+                    self._run_logging_faults(journal.remove, directory)
+                journal.close()
 
     def _close_metadata(self) -> None:
         home = self.directories[0]

@@ -19,6 +19,7 @@ from logctl.engine.broker.log_levels import LogLevels
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
+from logctl.engine.broker.replication.fetcher import LANE as REPLICATION_LANE
 from logctl.engine.components import NodeComponents
 from logctl.engine.config.addresses import ListenerAddress
 from logctl.engine.config.settings import Settings
@@ -181,6 +182,7 @@ class RunningNode:
             client_id=f"node-{self.settings.node_id}",
             timeout_ms=self.settings.integer("controller.quorum.request.timeout.ms"),
             on_response=self._server.on_peer_response,
+            on_routine_response={REPLICATION_LANE: self._server.begin_tick},
             log_event=self._log_event,
         )
 

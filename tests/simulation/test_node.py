@@ -17,6 +17,7 @@ from support.history import check
 from support.simulation_history import history
 
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.simulation.__main__ import main
 from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.wire.errors import WireError
@@ -62,6 +63,8 @@ def test_the_trace_is_the_same_for_a_seed() -> None:
 def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     first_seed = BUGS[plant]
     plant(monkeypatch)
+    if "journal" not in plant.__name__:  # a replay repairs what the bugs of direct flushes and of recovery lose
+        monkeypatch.setattr(FlushJournal, "upkeep", lambda journal, now_ms: None)
     for seed in range(first_seed, first_seed + ATTEMPTS):
         world = SingleNodeSimulation(seed)
         try:

@@ -377,6 +377,11 @@ class Broker:
         """A tick of the server ends: send what other nodes are to get, and act on what they have sent."""
         self.components.exchange(now_ms)
 
+    def replicate(self, now_ms: int) -> None:
+        """Do the part of `exchange` that cannot wait after a tick with only appends, fetches and flushes."""
+        if self.isr_manager is not None:
+            self.components.exchange(now_ms, [self.isr_manager])
+
     def next_deadline_ms(self) -> int | None:
         """When `tick` has something to do again, if nothing happens before."""
         return self.components.next_deadline_ms()

@@ -50,9 +50,9 @@ class ComponentList:
         """A deadline has come."""
         self._tick(self._timed, now_ms)
 
-    def exchange(self, now_ms: int) -> None:
+    def exchange(self, now_ms: int, only: list[Component] | None = None) -> None:
         """A tick of the server ends."""
-        self._tick(self._exchanging, now_ms)
+        self._tick(only or self._exchanging, now_ms)
         self._has_exchanged = True
 
     def _tick(self, components: list[Component], now_ms: int) -> None:

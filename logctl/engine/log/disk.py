@@ -22,6 +22,7 @@ import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache, partial
+from threading import Lock
 from typing import Any, Protocol
 
 from logctl.common.errors import LogctlError
@@ -132,10 +133,12 @@ class Disk(Protocol):
 class RealFile:
     """A descriptor, closed with the last reference to the object."""
 
-    __slots__ = ("__weakref__", "_fd", "path")
+    __slots__ = ("__weakref__", "_fd", "_sync_errno", "_sync_lock", "path")
 
     def __init__(self, fd: int, path: str) -> None:
         self._fd = fd
+        self._sync_errno = 0
+        self._sync_lock = Lock()
         self.path = path
 
     def pread(self, length: int, position: int) -> bytes:
@@ -192,11 +195,15 @@ class RealFile:
                 rest = rest[count:]
 
     def sync(self) -> None:
-        try:
-            fsync(self._fd, data_only=True)
-        except OSError as error:
-            self.drop_cache()
-            raise _fault("Flushing", self.path, error) from None
+        """Flush the file. A failure lasts, because the kernel reports it only to the first thread that asks."""
+        with self._sync_lock:
+            try:
+                fsync(self._fd, data_only=True)
+            except OSError as error:
+                self._sync_errno = error.errno or errno.EIO
+                self.drop_cache()
+            if self._sync_errno:
+                raise DiskFault("Flushing", self.path, self._sync_errno)
 
     def drop_cache(self) -> None:
         if hasattr(os, "posix_fadvise"):

@@ -9,7 +9,8 @@ Theory of operation. Three offsets follow each other:
 `appender.py` moves the last two: `stage` and `write`. Here the first one moves: `flush_targets` names what must be
 synced for everything written to be durable; the owner runs that in another thread and reports back with `flushed`. A
 leader epoch reaches its checkpoint file as part of the same flush, so that file always covers what lies below the
-recovery point. A log counts its truncations, and a flush that was begun before one of them is ignored.
+recovery point. A log counts its truncations, and a flush that was begun before one of them is ignored. Small
+appends can also become durable in the journal of the log directory (`flush_journal.py`), which moves no recovery point.
 
 A log has the state that its parts share, and each part changes it for one job: `appender`, `truncation`, `retention`,
 `tiering`, and `checks`, which rebuilds derived files. `segments.py` reads, `recovery.py` opens a log after a stop or a
@@ -190,6 +191,7 @@ class Log:
         directory belongs to another topic.
         """
         files = OpenFiles(disk) if files is None else files
+        files.leave_journal(path)
         notes: list[str] = []
         if not is_prepared:
             prepare(disk, path, topic_id, notes)
@@ -322,15 +324,43 @@ class Log:
         """`flush.run()` returned: what it covers is durable, unless the log was cut or fenced meanwhile."""
         if self._flushing is flush:
             self._flushing = None
-        if self.failed is not None or flush.cut_count != self.cut_count:
+        if not self.note_durable(flush.end_offset, flush.cut_count):
             return
-        self.flushed_end = max(self.flushed_end, flush.end_offset)
         if flush.is_replacement_postponed:
             self.epochs.dirty = True
             return
-        self.secured_base = flush.secured_base
+        if flush.secured_base == self.securing_base:  # a background flush may end after a later flush
+            self.secured_base = flush.secured_base
         self.has_saved_epochs |= flush.replacement is not None
         self._recovery_point = max(self._recovery_point, min(flush.recovery_point, self.flushed_end))
+
+    def note_durable(self, end_offset: int, cut_count: int) -> bool:
+        """Raise the flushed end. Returns False, without a change, if the log was cut or fenced since that count."""
+        if self.failed is not None or cut_count != self.cut_count:
+            return False
+        if end_offset > self.flushed_end:
+            self.flushed_end = end_offset
+        return True
+
+    @property
+    def has_unflushed_metadata(self) -> bool:
+        """Whether the next flush must cover more than appends to segment files that exist durably."""
+        unflushed = self.unflushed
+        return bool(
+            unflushed.paths
+            or unflushed.has_new_names
+            or unflushed.unsealed
+            or self.epochs.dirty
+            or self._new_directory
+            or self.securing_base != self.secured_base
+        )
+
+    def journalable_bytes(self) -> int:
+        """Return how many bytes at the end of the active segment are not durable, or 0 if a flush must cover more."""
+        segment, position = self.history.hinted(self.flushed_end) or (None, 0)
+        if segment is not self.active or not position or self.has_unflushed_metadata:
+            return 0
+        return self.active.size - position
 
     def flush(self) -> None:
         """Flush here and now, in this thread. Raises DiskFault; the log is fenced then."""

@@ -27,6 +27,7 @@ from logctl.engine.log import index
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import Disk, File, RealDisk, RealFile
+from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.log.lost_abort_index import restore_abort_index
 from logctl.engine.log.scan import Scanner, segment_offsets
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
@@ -54,6 +55,13 @@ class OpenFiles:
         """The files that have left `_files`, and are still in use elsewhere."""
         self.notes: list[str] = []
         """Sentences for the node's log about index files that a lookup has missed. The owner may clear them."""
+        self.journals: dict[str, FlushJournal] = {}
+        """By log directory."""
+
+    def leave_journal(self, log_path: str) -> None:
+        """Make sure that no replay of a flush journal writes earlier batches into this folder. Raises DiskFault."""
+        if (journal := self.journals.get(log_path.rpartition("/")[0])) is not None:
+            journal.leave(log_path)
 
     def get(self, segment: Segment) -> File:
         """The .log file, most recently used from now on. Raises DiskFault."""

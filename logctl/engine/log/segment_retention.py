@@ -148,6 +148,7 @@ class SegmentRetention:
         if len(log.producers):
             log.snapshots.sync_from(log.history.bases[at + len(old)])
         try:
+            log.open_files.leave_journal(log.path)
             for name in names:
                 log.disk.rename(name + CLEANED, name + SWAP)
             for segment in old:

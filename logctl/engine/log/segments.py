@@ -94,6 +94,10 @@ class LogSegments:
             self._hints = {}
         self._hints[offset] = (segment, position)
 
+    def hinted(self, offset: int) -> tuple[Segment, int] | None:
+        """Return where the batch that begins with `offset` lies, if a recent write or read has ended there."""
+        return self._hints.get(offset) or self._older_hints.get(offset)
+
     def forget_hints(self) -> None:
         self._hints.clear()
         self._older_hints.clear()

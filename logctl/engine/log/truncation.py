@@ -72,6 +72,7 @@ class LogTruncation:
             log.epochs.truncate_from_end(offset)
             log.appender.take_latest_epoch()
             return
+        log.open_files.leave_journal(log.path)
         if offset < log.history.segments[0].base:
             for segment in reversed(log.history.cut(1) if stray else []):
                 self._remove_now(segment, stray)
@@ -95,6 +96,7 @@ class LogTruncation:
         """Drop everything and begin again, empty, at `offset`. Durable on return. Raises DiskFault."""
         log = self.log
         log.appender.discard_staged()
+        log.open_files.leave_journal(log.path)
         log.tiering.unmark_remote_part()
         for segment in log.history.cut(0):
             self._remove_now(segment)

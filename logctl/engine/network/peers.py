@@ -31,7 +31,7 @@ from __future__ import annotations
 import errno
 import socket
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from threading import Thread
@@ -83,7 +83,8 @@ class LaneTraffic:
 
 class Peers:
     """All lines of a node. `find(node_id, lane)` is the address of that node for that purpose, None when it is not
-    known. `on_response` is called after callbacks have run, `log_event` writes to the node's log."""
+    known. `on_response` is called after callbacks have run, `log_event` writes to the node's log.
+    `on_routine_response`: by lane, what is called instead when the responses were read from a socket."""
 
     def __init__(
         self,
@@ -94,12 +95,14 @@ class Peers:
         timeout_ms: int,
         on_response: Callable[[], None],
         log_event: Callable[[str, str], None],
+        on_routine_response: Mapping[str, Callable[[], None]] | None = None,
     ) -> None:
         self._loop = loop
         self._find = find
         self._client_id = client_id
         self._timeout_s = timeout_ms / 1000
         self._on_response = on_response
+        self._on_routine_response = on_routine_response or {}
         self._log_event = log_event
         self._lines: dict[tuple[int, str], _Line] = {}
         self.traffic: defaultdict[str, LaneTraffic] = defaultdict(LaneTraffic)
@@ -143,7 +146,7 @@ class Peers:
         if endpoint is None:
             self._lines.pop((node_id, lane), None)
             return None
-        line = _Line(self, node_id, endpoint, self.traffic[lane])
+        line = _Line(self, node_id, endpoint, lane)
         self._lines[node_id, lane] = line
         return line
 
@@ -167,11 +170,11 @@ class Peers:
     def conversation(self, node_id: int) -> ClientConversation:
         return ClientConversation(self._client_id, software=("logctl", __version__), peer=f"node {node_id}")
 
-    def complete_all(self, answers: list[tuple[Done, Any]]) -> None:
+    def complete_all(self, answers: list[tuple[Done, Any]], lane: str = "") -> None:
         for done, response in answers:
             done(response)
         if answers:
-            self._on_response()
+            self._on_routine_response.get(lane, self._on_response)()
 
     def report(self, finding: Callable[[int], None], node_id: int, endpoint: PeerEndpoint) -> None:
         """Only the probed address counts: a restarted node may vote before it has registered its other listeners."""
@@ -193,9 +196,9 @@ class _Asked(NamedTuple):
 class _Line:
     """One connection. `_waiting` are requests that were not sent yet; those that were are in the conversation."""
 
-    def __init__(self, peers: Peers, node_id: int, endpoint: PeerEndpoint, traffic: LaneTraffic) -> None:
+    def __init__(self, peers: Peers, node_id: int, endpoint: PeerEndpoint, lane: str) -> None:
         self.endpoint = endpoint
-        self._traffic = traffic
+        self._lane, self._traffic = lane, peers.traffic[lane]
         self._peers = peers
         self._node_id = node_id
         self._socket: socket.socket | Channel | None = None
@@ -410,7 +413,7 @@ class _Line:
             self._outgoing += b"".join(self._conversation.negotiate())
         if self._outgoing:
             self._write()
-        self._peers.complete_all(responses)
+        self._peers.complete_all(responses, self._lane)
         self._watch_time()
         return True
 

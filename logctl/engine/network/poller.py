@@ -5,9 +5,9 @@ been handled. asyncio has `call_soon` for that, but runs its callbacks in the ne
 So whenever the selector reports ready descriptors, it reports one more at the end, a pipe that is never really ready
 and whose reader is the callback. That saves a poll and an iteration for each tick.
 
-*Direct calls, with epoll.* On a node that is not saturated most iterations have one readable connection and nothing
-else, and asyncio's bookkeeping costs as much as a small request. In that case the selector calls the reader and the
-last callback itself and polls again. It returns to asyncio when a timer is due, when a callback was scheduled, or
+*Direct calls, with epoll.* On a node that is not saturated most iterations have a few readable connections and
+no more, and asyncio's bookkeeping costs as much as a small request. In that case the selector calls the readers and
+the last callback itself and polls again. It returns to asyncio when a timer is due, when a callback was scheduled, or
 when anything else is ready, so no callback runs later than without direct calls.
 """
 
@@ -16,15 +16,17 @@ from __future__ import annotations
 import os
 import select
 import selectors
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from time import monotonic, perf_counter
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from logctl.engine.network.event_loop import asyncio
 
 _Ready = TypeVar("_Ready")
+_EVENTS_MAX: Final = 32
 
 
 class LoopTimes:
@@ -60,7 +62,7 @@ class _TickSelector(selectors.DefaultSelector):
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         if self._epoll is not None and timeout and self.last is not None:
-            if not self._call_single_readers(timeout):
+            if not self._call_readers(timeout):
                 return []
             timeout = 0
         ready = super().select(timeout) if self.times is None else self.times.timed(super().select, timeout)
@@ -68,19 +70,21 @@ class _TickSelector(selectors.DefaultSelector):
             ready.append((self.last, selectors.EVENT_READ))
         return ready
 
-    def _call_single_readers(self, timeout_s: float) -> bool:
+    def _call_readers(self, timeout_s: float) -> bool:
         """Poll and call until asyncio has to take over; returns whether descriptors are ready for asyncio."""
         poll = self._epoll.poll if self.times is None else partial(self.times.timed, self._epoll.poll)
         readers, readable = self.readers, select.EPOLLIN
         until_s = monotonic() + timeout_s
         self.loop_has_work = False
-        while events := poll(timeout_s, 2):
-            descriptor, mask = events[0]
-            if len(events) > 1 or mask != readable or descriptor not in readers:
-                return True
+        while events := poll(timeout_s, _EVENTS_MAX):
+            for descriptor, mask in events:
+                if mask != readable or descriptor not in readers or len(events) == _EVENTS_MAX:
+                    return True
             try:
                 try:
-                    readers[descriptor]()
+                    for descriptor, _ in events:
+                        if (reader := readers.get(descriptor)) is not None:  # an earlier reader may have removed it
+                            reader()
                 finally:
                     self.last_callback()
             except Exception as error:
@@ -103,6 +107,19 @@ class TickLoop(asyncio.SelectorEventLoop):
         self._tick_selector = _TickSelector(self.call_exception_handler)
         super().__init__(self._tick_selector)
         self._marker = self._marker_writer = -1
+        self._posted: deque[tuple[Callable[..., object], tuple[Any, ...]]] = deque()
+        self._wakeup, self._wakeup_writer = os.pipe()
+        self.add_reader(self._wakeup, self._run_posted)
+
+    def post(self, callback: Callable[..., object], *args: Any) -> None:
+        """Run a callback of another thread as a reader, which saves two iterations against `call_soon_threadsafe`."""
+        self._posted.append((callback, args))
+        os.write(self._wakeup_writer, b"\0")
+
+    def _run_posted(self) -> None:
+        os.read(self._wakeup, 1)
+        callback, args = self._posted.popleft()
+        callback(*args)
 
     def at_end_of_turn(self, callback: Callable[[], object]) -> None:
         """Run `callback` after all other callbacks of every iteration in which a descriptor was ready."""
@@ -147,4 +164,8 @@ class TickLoop(asyncio.SelectorEventLoop):
             os.close(self._marker)
             os.close(self._marker_writer)
             self._marker = -1
+        if self.remove_reader(self._wakeup):
+            os.close(self._wakeup)
+            os.close(self._wakeup_writer)
+            self._wakeup_writer = -1
         super().close()

@@ -25,19 +25,21 @@ from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.log_levels import PERMITS, REQUESTS
-from logctl.engine.broker.request import Request
+from logctl.engine.broker.request import PARKED, Request
 from logctl.engine.broker.request_codec import said, server_error
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.journal_files import MANY_SEGMENTS
 from logctl.engine.metrics import Metrics
 from logctl.engine.network.admission import Admission
+from logctl.engine.network.broker_timer import BrokerTimer
 from logctl.engine.network.buffers import Arena, Buffers
-from logctl.engine.network.connection import Connection
+from logctl.engine.network.connection import PRODUCE, Connection
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.log_rate_limit import LogRateLimit
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import count_time
-from logctl.engine.storage.flusher import Flushed, Flusher
+from logctl.engine.storage.flusher import Flushed, Flusher, RanTasks, plan_round
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
@@ -52,6 +54,8 @@ _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _HANDSHAKES: Final = (17, 18, 36)  # SaslHandshake, ApiVersions and SaslAuthenticate
 _SWEEP_S: Final = 1.0
 _FETCH: Final = 1
+_BACKGROUND_MS: Final = 1000
+"""A fetch that is answered at once can only have caused background work, such as a scrub, which may wait so long."""
 _WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36, 20005))
 """SaslHandshake, ApiVersions, DescribeLogDirs, SaslAuthenticate and DescribeDamage."""
 
@@ -97,20 +101,18 @@ class Server:
         self._turn_ends_tick = False
         self._deadlines_differ = True
         self._exchange_is_due = True
-        """Where no other node can connect, quick requests and their flushes give `Broker.exchange` no work."""
-        self._has_served_consumer = False
-        """A fetch was answered at once. It can only have caused background work, such as a scrub, so the next sweep
-        asks for the deadlines: asking after each fetch would cost half as much as the fetch."""
+        self._has_routine_work = False
+        """See `broker_timer.py`."""
         self._resumable: list[Connection] = []
         self._flusher: Flusher
         self._metadata_flusher: Flusher
+        self._background_flusher: Flusher
         self._ticket = 1
         self._finished = 0
         """The newest ticket whose flush is over."""
         self._gathered: list[Connection] = []
         self._flushing: list[Connection] = []
-        self._timer: asyncio.TimerHandle | None = None
-        self._timer_ms = 0
+        self._timer: BrokerTimer
         self._sweeper: asyncio.TimerHandle | None = None
         self._unwritten_bytes = 0
         self._lost: Lost | None = None
@@ -131,13 +133,16 @@ class Server:
         listeners wait until `admit_clients`. Raises UsageError when an address cannot be had; nothing is open then.
         """
         self.loop = loop
+        self._timer = BrokerTimer(loop, self.clock, self.ring)
         self._is_clustered = controllers is not None
         self.admission = Admission(self, frozenset(listener.name for listener in controllers or ()))
         opened = self.admission.listen(listeners, controllers or ())
         if not self._is_clustered:
             self.admission.admit_clients()
-        self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
-        self._metadata_flusher = Flusher(loop.call_soon_threadsafe, self._note_flushed)
+        post = loop.post if isinstance(loop, TickLoop) else loop.call_soon_threadsafe
+        self._flusher = Flusher(post, self._flush_done, self.metrics.flush_times)
+        self._metadata_flusher = Flusher(post, self._note_flushed)
+        self._background_flusher = Flusher(post, self._note_flushed, very_many=MANY_SEGMENTS)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
         if isinstance(loop, TickLoop):
@@ -169,9 +174,11 @@ class Server:
             connection.close()
         self._flusher.close()
         self._metadata_flusher.close()
+        self._background_flusher.close()
 
     def _quiet(self) -> bool:
-        busy = self.ticking or self._flusher.busy or self._metadata_flusher.busy or self.broker.appends.dirty
+        is_flushing = self._flusher.busy or self._metadata_flusher.busy or self._background_flusher.busy
+        busy = self.ticking or is_flushing or self.broker.appends.dirty
         return not busy and all(connection.idle for connection in self.connections.values())
 
     def forget_paths(self) -> None:
@@ -200,12 +207,16 @@ class Server:
         self.now_ms = self.clock()
         self.ticking = True
         if not self._turn_ends_tick:
-            self.tick_soon()
+            self._end_tick_soon()
 
     def tick_soon(self) -> None:
         """The same for other events, with the end of the tick in the loop's next iteration."""
         self.now_ms = self.clock()
         self.ticking = True
+        self._exchange_is_due |= self._is_clustered
+        self._end_tick_soon()
+
+    def _end_tick_soon(self) -> None:
         if not self._tick_is_due:
             self._tick_is_due = True
             self.loop.call_soon(self._end_due_tick)
@@ -238,6 +249,13 @@ class Server:
     def end_tick(self) -> None:
         """Write what was staged, answer what was asked, start the flush."""
         self.ticking = False
+        is_routine, self._has_routine_work = self._has_routine_work or self._is_clustered, False
+        if (
+            is_routine
+            and not (self._deadlines_differ and self._exchange_is_due)
+            and not self._timer.defers(self.now_ms)
+        ):
+            self._deadlines_differ = self._exchange_is_due = True
         self._settle()
         if self._a_directory_is_closed():
             for connection in list(self.touched):
@@ -256,22 +274,28 @@ class Server:
         dirty, metadata_log = self.broker.appends.dirty, self.broker.metadata.log
         if self._is_clustered and metadata_log in dirty and not self._metadata_flusher.busy:
             dirty.remove(metadata_log)
-            self._metadata_flusher.start({metadata_log})
-        if not self._flusher.busy:
+            self._metadata_flusher.start([(metadata_log, metadata_log.flush_targets())])
+        if not self._flusher.busy and (dirty or self._gathered or self.broker.appends.background):
             self._start_flush()
-        if self._deadlines_differ or self.broker.appends.timed:
-            self._set_timer()
+        if self._deadlines_differ or self._has_routine_work or self.broker.appends.timed:
+            self._deadlines_differ = False
+            self._timer.ring_by(self.broker.next_deadline_ms())
 
     def _settle(self) -> None:
         broker, now_ms = self.broker, self.now_ms
-        appends, waiting = broker.appends, broker.waiting
+        appends, waiting, is_full = broker.appends, broker.waiting, False
         while True:
             if appends.staged:
                 self._write()
             waiting.settle(now_ms)
-            if self._exchange_is_due or self._is_clustered:
-                self._exchange_is_due = False
+            if waiting.has_unusual_work:
+                waiting.has_unusual_work = False
+                self._deadlines_differ = is_full = True
+            if self._exchange_is_due or (is_full and self._is_clustered):
+                self._exchange_is_due, is_full = False, True
                 broker.exchange(now_ms)
+            elif self._is_clustered:
+                broker.replicate(now_ms)
             while appends.fenced:
                 log = appends.fenced.pop()
                 assert log.failed is not None
@@ -332,20 +356,9 @@ class Server:
             assert isinstance(starving, Connection)
             self.resume_soon(starving)
 
-    def _set_timer(self) -> None:
-        """Ring when the broker's next deadline comes; quick requests set none, so that not every tick asks."""
-        self._deadlines_differ = self._has_served_consumer = False
-        due_ms = self.broker.next_deadline_ms()
-        if due_ms is None or (self._timer is not None and self._timer_ms <= due_ms):
-            return
-        if self._timer is not None:
-            self._timer.cancel()
-        self._timer_ms = due_ms
-        self._timer = self.loop.call_later(max(due_ms - self.clock(), 1) / 1000, self.ring)
-
     def ring(self) -> None:
         """A deadline of the broker's has come."""
-        self._timer = None
+        self._timer.cancel()
         self._deadlines_differ = self._exchange_is_due = True
         self.tick_soon()
         try:
@@ -357,6 +370,7 @@ class Server:
 
     def _start_flush(self) -> None:
         """Start the next round: every log that wants it, for every answer that has gathered."""
+        self._start_background_flush()
         dirty = self.broker.appends.dirty
         logs = dirty - {self.broker.metadata.log} if self._is_clustered else dirty
         if not logs and not self._gathered:
@@ -365,22 +379,43 @@ class Server:
         self._ticket += 1
         if logs:
             self.metrics.flushes += 1
-            self._flusher.start(logs)
+            self._flusher.start(*plan_round(logs, self.broker.replicas.files.journals, self.broker.metadata.log))
             dirty -= logs
         else:
             finished, self._flushing = self._flushing, []
             self._finish(finished, self._ticket - 1)
 
-    def _flush_done(self, outcome: list[Flushed]) -> None:
-        self._note_flushed(outcome)
+    def _start_background_flush(self) -> None:
+        """Start the flushes of checkpoints and the upkeep of journals. A journal changes files between two rounds."""
+        if self._flusher.busy or self._background_flusher.busy or self.stopping:
+            return
+        appends, replicas, tasks = self.broker.appends, self.broker.replicas, []
+        for directory in replicas.directories:
+            journal = replicas.files.journals.get(directory.path)
+            if journal is not None and not directory.failed and (task := journal.upkeep(self.now_ms)):
+                tasks.append(task)
+        if tasks or appends.background:
+            work, appends.background = appends.background, []
+            self._background_flusher.start(work, tasks)
+
+    def _flush_done(self, outcome: list[Flushed], ran: RanTasks) -> None:
+        self._note_flushed(outcome, ran)
         finished, ticket = self._flushing, self._ticket - 1
         self._flushing = []
         self._start_flush()
         self._finish(finished, ticket)
 
-    def _note_flushed(self, outcome: list[Flushed]) -> None:
-        self.tick_soon()
-        self._deadlines_differ = True
+    def _note_flushed(self, outcome: list[Flushed], ran: RanTasks) -> None:
+        self.begin_tick()
+        self._has_routine_work = True
+        self._deadlines_differ |= bool(outcome)
+        for task, fault in ran:
+            if fault is None:
+                for log in task.finish():
+                    self.broker.appends.flushed(log)
+            else:
+                self._deadlines_differ = self._exchange_is_due = True
+                self.broker.directory_watch.close_after(fault)
         for log, flush, fault in outcome:
             if log is self.broker.metadata.log:
                 self._exchange_is_due = True
@@ -452,9 +487,11 @@ class Server:
             answer = server_error(request)
         except Exception:
             answer = self.failed(request)
-        is_from_client = not request.from_node and not peer.at_controller
-        if request.api_key == _FETCH and is_from_client and isinstance(answer, Message):
-            self._has_served_consumer = True
+        if request.api_key == _FETCH and not peer.at_controller:
+            self._has_routine_work |= answer is PARKED
+            self._timer.ring_by(self.now_ms + (request.body.max_wait_ms if answer is PARKED else _BACKGROUND_MS))
+        elif request.api_key == PRODUCE and answer is not PARKED:
+            self._has_routine_work = True
         else:
             self._deadlines_differ = self._exchange_is_due = True
         if self.quotas.time is not None and started_ns:
@@ -524,10 +561,7 @@ class Server:
                 if connection.peer.client in reduced:
                     connection.path.forget()
         self._notices.tick(now_ms)
-        if self._has_served_consumer and self.ticking:
-            self._deadlines_differ = True
-        elif self._has_served_consumer:
-            self._set_timer()
+        self._start_background_flush()
 
 
 def _fenced(replica: Replica) -> bool:

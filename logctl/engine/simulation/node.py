@@ -27,8 +27,10 @@ from logctl.engine.config.addresses import ListenerAddress
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.flush import Flush
+from logctl.engine.log.flush_journal import JournalLimits, JournalTask
 from logctl.engine.log.log import Log
 from logctl.engine.network.admission import Admission
+from logctl.engine.network.broker_timer import BrokerTimer
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.server import Server
@@ -37,7 +39,7 @@ from logctl.engine.simulation.machine_clock import MachineClock
 from logctl.engine.simulation.network import Cable, ClientEnd, OutgoingEnd, ServerEnd, SocketEnd
 from logctl.engine.simulation.remote_storage import SimulatedBucket, SimulatedJobs
 from logctl.engine.simulation.simulated_peers import Dial, SimulatedPeers, endpoint_of
-from logctl.engine.storage.flusher import Flushed, Flusher
+from logctl.engine.storage.flusher import Flushed, Flusher, RanTasks, RoundDone, Work, fault_of
 from logctl.engine.storage.meta_properties import open_directories
 
 FOR_CLIENTS = "PLAINTEXT"
@@ -45,6 +47,8 @@ BETWEEN_NODES = "CONTROLLER"
 _SWEEP_S = 1.0
 _LEAVE_S = 5.0
 _ROUNDING_S = 1e-6
+_BACKGROUND_FLUSH_S = 0.1
+_EAGER_JOURNAL = JournalLimits(file_bytes=64 << 10, saved_syncs=1, lap_ms=3000)
 _OFFSETS_SEGMENT_BYTES = 2000
 """Small enough for compaction to be needed."""
 _MOVE_PAUSE_MS = 100
@@ -131,21 +135,22 @@ class ProcessLoop:
 class SimulatedFlusher(Flusher):
     """Group commit without a thread: the logs of a round are synced one by one, in random order, with delays."""
 
-    def __init__(self, loop: ProcessLoop, random: Random, done: Callable[[list[Flushed]], None]) -> None:
+    def __init__(self, loop: ProcessLoop, random: Random, done: RoundDone, slowest_s: float | None = None) -> None:
         self.busy = False
-        self.slowest_s = random.choice((0.0005, 0.003, 0.02))
+        self.slowest_s = slowest_s or random.choice((0.0005, 0.003, 0.02))
         self._loop = loop
         self._random = random
         self._done = done
-        self._left: list[tuple[Log, Flush]] = []
+        self._left: list[tuple[Log, Flush] | JournalTask] = []
         self._outcome: list[Flushed] = []
+        self._ran: RanTasks = []
 
-    def start(self, logs: set[Log]) -> None:
+    def start(self, work: Work, tasks: Sequence[JournalTask] = ()) -> None:
         assert not self.busy
         self.busy = True
-        self._left = [(log, log.flush_targets()) for log in sorted(logs, key=lambda log: log.path)]
+        self._left = [*work, *tasks]
         self._random.shuffle(self._left)
-        self._outcome = []
+        self._outcome, self._ran = [], []
         self._wait()
 
     def close(self) -> None:
@@ -161,16 +166,14 @@ class SimulatedFlusher(Flusher):
             self._sync()
             self._wait()
         else:
-            self._report(self._outcome)
+            self._report(self._outcome, self._ran)
 
     def _sync(self) -> None:
-        log, flush = self._left.pop()
-        try:
-            flush.run()
-        except DiskFault as fault:
-            self._outcome.append(Flushed(log, flush, fault))
+        step = self._left.pop()
+        if isinstance(step, JournalTask):
+            self._ran.append((step, fault_of(step.run)))
         else:
-            self._outcome.append(Flushed(log, flush, None))
+            self._outcome.append(Flushed(*step, fault_of(step[1].run)))
 
 
 class SimulatedServer(Server):
@@ -182,9 +185,11 @@ class SimulatedServer(Server):
     def begin(self, loop: ProcessLoop, random: Random, between_nodes: frozenset[str] = frozenset()) -> None:
         self._is_clustered = bool(between_nodes)
         self.loop = cast(asyncio.AbstractEventLoop, loop)
+        self._timer = BrokerTimer(self.loop, self.clock, self.ring)
         self.admission = Admission(self, between_nodes)
         self._flusher = SimulatedFlusher(loop, random, self._flush_done)
         self._metadata_flusher = SimulatedFlusher(loop, random, self._note_flushed)
+        self._background_flusher = SimulatedFlusher(loop, random, self._note_flushed, _BACKGROUND_FLUSH_S)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
 
@@ -268,6 +273,9 @@ class SimulatedNode:
         )
         for directory in () if has_reserve else self.parts.directories:
             directory.space = UnmeasuredSpace(directory)
+        if identities[0].directory_id[-1] % 2:  # the other nodes flush each log directly
+            for journal in self.parts.replicas.files.journals.values():
+                journal.limits = _EAGER_JOURNAL
         self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock.now_ms)
         self.server.begin(self._process, random, frozenset((BETWEEN_NODES,) if self.parts.is_clustered else ()))
         self._peers = self._connect_peers(dial, log_event)
@@ -303,6 +311,7 @@ class SimulatedNode:
             client_id=f"node-{settings.node_id}",
             timeout_ms=settings.integer("controller.quorum.request.timeout.ms"),
             on_response=self.server.on_peer_response,
+            on_routine_response={REPLICATION: self.server.begin_tick},
             log_event=log_event,
         )
 

@@ -34,8 +34,7 @@ def endpoint_of(node_id: int) -> PeerEndpoint:
 
 class SimulatedLine(_Line):
     def __init__(self, peers: SimulatedPeers, node_id: int, lane: str, dial: Dial) -> None:
-        super().__init__(peers, node_id, endpoint_of(node_id), peers.traffic[lane])
-        self._lane = lane
+        super().__init__(peers, node_id, endpoint_of(node_id), lane)
         self._dial = dial
 
     def _connect(self) -> None:

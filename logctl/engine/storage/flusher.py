@@ -5,28 +5,34 @@ thread uses only the files that it is given; results are reported on the loop's 
 repeated: after a failed fsync the kernel may have dropped the pages, and a second, successful one would prove nothing.
 For the same reason the pages are dropped from the cache, so that recovery finds only what the disk has.
 
-Each sync of a file makes the device flush its cache. When a round has very many logs, or segments that could not be
-kept open, the whole file system is synced once instead.
+Each sync of a file makes the device flush its cache. So small appends share the sync of a journal, which a round gets
+as a task (`log/flush_journal.py`). When a round still has very many logs, or segments that could not be kept open, the
+whole file system is synced once instead.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
+from operator import attrgetter
 from queue import SimpleQueue
 from threading import Thread
 from time import perf_counter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.log.disk import DiskFault, RealDisk, Volume
+from logctl.engine.log.flush_journal import FlushJournal, JournalTask
+from logctl.engine.log.log import Flush, Log
 
 if TYPE_CHECKING:
     from logctl.common.metrics.exposition import Buckets
-    from logctl.engine.log.log import Flush, Log
 
-    Work = list[tuple[Log, Flush]]
+Work = list[tuple[Log, Flush]]
+RanTasks = list[tuple[JournalTask, DiskFault | None]]
+RoundDone = Callable[[list["Flushed"], RanTasks], None]
 
 
 _VERY_MANY: Final = 64
+_PATH: Final = attrgetter("path")
 
 
 class Flushed(NamedTuple):
@@ -37,27 +43,41 @@ class Flushed(NamedTuple):
     fault: DiskFault | None
 
 
+def plan_round(
+    logs: set[Log], journals: Mapping[str, FlushJournal], metadata_log: Log
+) -> tuple[Work, list[JournalTask]]:
+    """Return the flushes and the commits of journals that make these logs durable. The metadata log gets its own flush,
+    because commands read its files without a replay."""
+    work = []
+    for log in sorted(logs, key=_PATH):  # the simulation needs a fixed order
+        journal = None if log is metadata_log else journals.get(log.path.rpartition("/")[0])
+        if journal is None or not journal.add(log):
+            work.append((log, log.flush_targets()))
+    return work, [task for journal in journals.values() if (task := journal.commit())]
+
+
 class Flusher:
     """`post(callback, *args)` must be safe to call from any thread and run the callback on the loop's. `times` gets
-    the seconds of each round."""
+    the seconds of each round. `very_many`: more logs than this are synced with their file system."""
 
     def __init__(
-        self, post: Callable[..., object], done: Callable[[list[Flushed]], None], times: Buckets | None = None
+        self, post: Callable[..., object], done: RoundDone, times: Buckets | None = None, very_many: int = _VERY_MANY
     ) -> None:
         self._times = times
+        self._very_many = very_many
         self.busy = False
         self._post = post
         self._done = done
-        self._rounds: SimpleQueue[Work | None] = SimpleQueue()
+        self._rounds: SimpleQueue[tuple[Work, Sequence[JournalTask]] | None] = SimpleQueue()
         self._volumes: dict[str, Volume] = {}
         self._thread = Thread(target=self._run, name="flusher", daemon=True)
         self._thread.start()
 
-    def start(self, logs: set[Log]) -> None:
-        """Flush what is written of these logs by now. Only while not `busy`."""
+    def start(self, work: Work, tasks: Sequence[JournalTask] = ()) -> None:
+        """Begin a round with these flushes and tasks. Only while not `busy`."""
         assert not self.busy
         self.busy = True
-        self._rounds.put([(log, log.flush_targets()) for log in logs])
+        self._rounds.put((work, tasks))
 
     def close(self) -> None:
         """Finish the round that runs and stop the thread."""
@@ -68,23 +88,34 @@ class Flusher:
         self._volumes.clear()
 
     def _run(self) -> None:
-        while (work := self._rounds.get()) is not None:
-            begun_s = perf_counter()
-            if _needs_volume_sync(work):
-                outcome = [one for several in _by_directory(work).items() for one in self._flush_many(*several)]
-            else:
-                outcome = [Flushed(log, flush, _flush(flush)) for log, flush in work]
-            _drop_cache_of_failed(outcome)
-            if self._times is not None:
-                self._times.observe(perf_counter() - begun_s)
-            self._post(self._report, outcome)
-            del work, outcome  # they hold the files open
+        while (waiting := self._rounds.get()) is not None:
+            self._run_round(*waiting)
+            del waiting  # it holds the files open
+
+    def _run_round(self, work: Work, tasks: Sequence[JournalTask]) -> None:
+        begun_s = perf_counter()
+        ran = [(task, fault_of(task.run)) for task in tasks]
+        outcome = self._flush_all(work) if work else []
+        if self._times is not None:
+            self._times.observe(perf_counter() - begun_s)
+        self._post(self._report, outcome, ran)
+
+    def _flush_all(self, work: Work) -> list[Flushed]:
+        if self._needs_volume_sync(work):
+            outcome = [one for several in _by_directory(work).items() for one in self._flush_many(*several)]
+        else:
+            outcome = [Flushed(log, flush, _flush(flush)) for log, flush in work]
+        _drop_cache_of_failed(outcome)
+        return outcome
+
+    def _needs_volume_sync(self, work: Work) -> bool:
+        return len(work) > self._very_many or any(flush.has_closed_files for _, flush in work)
 
     def _flush_many(self, directory: str, work: Work) -> list[Flushed]:
         """The logs of one log directory, synced together where the system supports it."""
-        if not _needs_volume_sync(work) or not all(isinstance(flush.disk, RealDisk) for _, flush in work):
+        if not self._needs_volume_sync(work) or not all(isinstance(flush.disk, RealDisk) for _, flush in work):
             return [Flushed(log, flush, _flush(flush)) for log, flush in work]
-        written = [Flushed(log, flush, _fault_of(flush.write)) for log, flush in work]
+        written = [Flushed(log, flush, fault_of(flush.write)) for log, flush in work]
         try:
             if directory not in self._volumes:
                 self._volumes[directory] = Volume(directory)
@@ -94,19 +125,15 @@ class Flusher:
             return [one._replace(fault=one.fault or fault) for one in written]
         return [one if one.fault else one._replace(fault=_flush(one.flush)) for one in written]
 
-    def _report(self, outcome: list[Flushed]) -> None:
+    def _report(self, outcome: list[Flushed], ran: RanTasks) -> None:
         self.busy = False
-        self._done(outcome)
+        self._done(outcome, ran)
 
 
 def _drop_cache_of_failed(outcome: list[Flushed]) -> None:
     for _, flush, fault in outcome:
         if fault is not None:
             flush.drop_cache()
-
-
-def _needs_volume_sync(work: Work) -> bool:
-    return len(work) > _VERY_MANY or any(flush.has_closed_files for _, flush in work)
 
 
 def _by_directory(work: Work) -> dict[str, Work]:
@@ -117,10 +144,10 @@ def _by_directory(work: Work) -> dict[str, Work]:
 
 
 def _flush(flush: Flush) -> DiskFault | None:
-    return _fault_of(flush.run)
+    return fault_of(flush.run)
 
 
-def _fault_of(act: Callable[[], None]) -> DiskFault | None:
+def fault_of(act: Callable[[], None]) -> DiskFault | None:
     try:
         act()
     except DiskFault as fault:

@@ -22,6 +22,7 @@ from logctl.common.files.properties import escaped
 from logctl.common.identifiers import new_cluster_id
 from logctl.common.ports import refuse_taken
 from logctl.common.private_folders import make_private_folder, open_private
+from logctl.local.apache.flush_journals import replay_flush_journals
 from logctl.local.apache.scripts import run_tool
 from logctl.local.jvm.jdk import java_command, java_environment, performance_flags
 from logctl.local.jvm.kafka_jars import VERSION, artifacts
@@ -215,6 +216,7 @@ class ApacheNode:
         assert not self.running, "the node is already running"
         self.write_files()
         self.refuse_taken_ports()
+        replay_flush_journals(self.properties().get("log.dirs", ""))
         paths = self.paths
         mark_start(paths.log)
         with open(paths.output, "wb" if paths.log_is_rolled else "ab", opener=open_private) as output:

@@ -20,11 +20,13 @@ from logctl.engine.controller.decision import Decision
 from logctl.engine.log import checkpoints, producer_snapshot
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.flush import Flush
+from logctl.engine.log.flush_journal import FlushJournal
 from logctl.engine.log.log import Log
 from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.recovery import Recovery
 from logctl.engine.log.scan import Scanner
 from logctl.engine.network import connection
+from logctl.engine.simulation.disk import SimulatedFile
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 
@@ -57,6 +59,15 @@ def does_not_sync_names(patch: pytest.MonkeyPatch) -> None:
             file.sync()
 
     patch.setattr(Flush, "run", run)
+
+
+def does_not_sync_the_journal(patch: pytest.MonkeyPatch) -> None:
+    genuine = SimulatedFile.sync
+    patch.setattr(SimulatedFile, "sync", lambda file: file.path.endswith(".journal") or genuine(file))
+
+
+def empties_the_journal_before_its_segments_are_synced(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(FlushJournal, "_sync", lambda journal, segments: None)
 
 
 def serves_unflushed_records(patch: pytest.MonkeyPatch) -> None:
@@ -168,6 +179,8 @@ BUGS: dict[Plant, int] = {
     does_not_record_producer_ids: 0,
     does_not_sync_names: 0,
     does_not_sync_snapshots: 3,
+    does_not_sync_the_journal: 0,
+    empties_the_journal_before_its_segments_are_synced: 0,
     drops_producers_at_recovery: 0,
     keeps_the_clean_shutdown_mark: 1,
     keeps_one_batch_of_five: 0,

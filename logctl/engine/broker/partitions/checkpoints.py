@@ -4,7 +4,8 @@ begins, what readers have seen.
 Theory of operation. Every log that is open first writes what shortens its recovery (`Log.checkpoint`), a portion of
 them at a time, with requests served in between; then each directory's files are written, if changed. A recovery point
 moves only once the indexes below it are durable too: what a log writes for that is flushed with the next round, and
-noted the next time. A directory in which a log cannot write is left out of this round.
+noted the next time. Beside a flush journal it is flushed in the background, so that no producer waits for it.
+A directory in which a log cannot write is left out of this round.
 """
 
 from __future__ import annotations
@@ -102,8 +103,13 @@ class LogCheckpoints:
             return False
         if directory in self._left_out or directory.failed or log.failed is not None:
             return False
+        journal = log.open_files.journals.get(directory.path)
+        may_wait = journal is not None and journal.is_open and not (log.has_unflushed_metadata or log.is_flushing)
         self._try(directory, lambda one: log.checkpoint())
-        self._appends.dirty.add(log)
+        if may_wait:
+            self._appends.background.append((log, log.flush_targets()))
+        else:
+            self._appends.dirty.add(log)
         return True
 
     def _is_current(self, location: ReplicaLocation) -> bool:

@@ -254,6 +254,7 @@ class LogDirMoves:
         future.close(clean=True)
         path = move.target.path_of(move.place)
         move.target.expect(move.place, replica.log.start_offset)
+        future.open_files.leave_journal(path)
         self._disk.rename(future.path, path)
         future.path = path  # the folder that `cancel` removes
         self._disk.sync_dir(move.target.path)

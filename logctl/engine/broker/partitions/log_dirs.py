@@ -26,6 +26,7 @@ from logctl.engine.log import checkpoints
 from logctl.engine.log.checkpoints import COMPACTED, HIGH_WATERMARKS, LOG_START_OFFSETS, RECOVERY_POINTS
 from logctl.engine.log.directory import is_retired
 from logctl.engine.log.disk import Disk, DiskFault
+from logctl.engine.log.journal_files import replay_journal
 
 _FOLDER: Final = re.compile(r"(?P<topic>[a-zA-Z0-9._-]{1,249})-(?P<partition>\d+)")
 _FUTURE: Final = re.compile(rf"{_FOLDER.pattern}\.[^.]+-future")
@@ -76,7 +77,11 @@ class LogDir:
         """The logs that an unclean stop has left as an orderly stop would have."""
         self.held = 0
         """Replicas that live in it."""
-        self.notes: list[str] = []
+        try:
+            self.notes = replay_journal(disk, path)
+        except DiskFault as fault:
+            self.notes = [f"{path} is offline until its flush journal can be replayed: {fault.message}. {fault.hint}"]
+            self.close(fault)
         self._had_identity = disk.exists(f"{path}/{_IDENTITY_FILE}")
         self.broker_epoch = _epoch_of_the_last_stop(disk, path)
         self.clean = checkpoints.was_clean_shutdown(disk, path)

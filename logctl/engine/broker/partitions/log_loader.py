@@ -19,6 +19,7 @@ The settings of a topic are worked out once for all its partitions, and again wh
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Mapping
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.engine.broker.partitions.log_dir_moves import UNLIMITED
@@ -142,7 +143,7 @@ class LogLoader:
         """Whether the log need not be opened before it is used. Raises DiskFault."""
         if not found:
             return True
-        if place.topic in INTERNAL_TOPICS:
+        if place.topic in INTERNAL_TOPICS or directory.failed:
             return False
         path = directory.path_of(place)
         names = self._disk.listdir(path)
@@ -227,6 +228,8 @@ class LogLoader:
     def set_aside(self, place: LogPosition, directory: LogDir, why: str) -> None:
         """Rename a log's folder so that it is not taken for one, and write that to the node's log."""
         target = stray_path(directory.path_of(place), self._new_id())
+        with suppress(DiskFault):  # the next log in this place tries again
+            self._files.leave_journal(directory.path_of(place))
         try:
             self._disk.rename(directory.path_of(place), target)
         except DiskFault as fault:

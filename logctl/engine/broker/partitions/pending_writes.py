@@ -18,7 +18,7 @@ from logctl.engine.log.disk import DiskFault
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.traffic import TrafficByTopic
-    from logctl.engine.log.log import Log
+    from logctl.engine.log.log import Flush, Log
     from logctl.wire.schema import Message
 
 
@@ -54,6 +54,8 @@ class Appends:
         """Logs take the wall time."""
         self.staged: list[Replica] = []
         self.dirty: set[Log] = set()
+        self.background: list[tuple[Log, Flush]] = []
+        """Flushes that no request waits for."""
         self.owners: dict[Log, Callable[[], None]] = {}
         self.fenced: list[Log] = []
         self.doubted: dict[Replica, None] = {}

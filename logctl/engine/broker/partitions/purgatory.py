@@ -28,6 +28,8 @@ class Watcher:
 
     __slots__ = ()
 
+    is_fetch = False
+
     def stirred(self, waiting: DelayedOperationPurgatory, now_ms: int) -> None:
         raise NotImplementedError
 
@@ -109,6 +111,8 @@ class DelayedOperationPurgatory:
         """Requests, or operations without a request, that met a fault of the node; the server empties it."""
         self.decided: list[DelayedResponse] = []
         """Produce responses that are decided; the server empties it at the end of the tick."""
+        self.has_unusual_work = False
+        """A watcher other than a fetch, or a callback, has run and may have set a deadline; the server resets it."""
         self._pending_batches: dict[PendingBatches, None] = {}
         self.pending_due_ms = NEVER_MS
         """No pending batch times out before."""
@@ -162,9 +166,11 @@ class DelayedOperationPurgatory:
             stirred, self._stirred = self._stirred, {}
             marked, self._marked = self._marked, {}
             for watcher in stirred:
+                self.has_unusual_work |= not watcher.is_fetch
                 watcher.stirred(self, now_ms)
             for watcher in marked:
                 if watcher not in stirred:
+                    self.has_unusual_work |= not watcher.is_fetch
                     watcher.marked(self, now_ms)
 
     def tick(self, now_ms: int) -> None:
@@ -218,6 +224,7 @@ class DelayedOperationPurgatory:
 
     def call(self, callback: Callable[..., None], *arguments: Any) -> None:
         """Call back a part of the node that has waited. A fault is noted, so that it affects no other callback."""
+        self.has_unusual_work = True
         try:
             callback(*arguments)
         except Exception as error:

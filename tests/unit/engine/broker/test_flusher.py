@@ -42,16 +42,20 @@ class SlowLog:
         self.has_dropped_cache = True
 
 
+def work_of(*logs):
+    return [(log, log.flush_targets()) for log in logs]
+
+
 def make() -> tuple[Flusher, SimpleQueue[Any], list[list[Flushed]]]:
     posts: SimpleQueue[Any] = SimpleQueue()
     rounds: list[list[Flushed]] = []
-    return Flusher(lambda *call: posts.put(call), rounds.append), posts, rounds
+    return Flusher(lambda *call: posts.put(call), lambda outcome, ran: rounds.append(outcome)), posts, rounds
 
 
 def test_a_round_runs_aside_and_is_reported_where_it_was_asked_for() -> None:
     flusher, posts, rounds = make()
     log = SlowLog()
-    flusher.start({log})  # type: ignore[arg-type]
+    flusher.start(work_of(log))
     assert log.begun.wait(10)
     assert flusher.busy
     assert log.thread is not threading.current_thread()
@@ -70,7 +74,7 @@ def test_a_failure_is_told_of_its_log_alone() -> None:
     good, bad = SlowLog(), SlowLog(fault)
     for log in (good, bad):
         log.may_end.set()
-    flusher.start({good, bad})  # type: ignore[arg-type]
+    flusher.start(work_of(good, bad))
     callback, *arguments = posts.get(timeout=10)
     callback(*arguments)
     assert {one.log: one.fault for one in rounds[0]} == {good: None, bad: fault}
@@ -81,7 +85,7 @@ def test_a_failure_is_told_of_its_log_alone() -> None:
 def test_closing_waits_for_the_round_under_way() -> None:
     flusher, posts, _ = make()
     log = SlowLog()
-    flusher.start({log})  # type: ignore[arg-type]
+    flusher.start(work_of(log))
     threading.Timer(0.01, log.may_end.set).start()
     flusher.close()
     assert not posts.empty()
@@ -109,7 +113,7 @@ def dirty_logs(directory: Path, count: int) -> set[Log]:
 
 def flush_all(logs: set[Log]) -> list[Flushed]:
     flusher, posts, rounds = make()
-    flusher.start(logs)
+    flusher.start(work_of(*logs))
     callback, *arguments = posts.get(timeout=30)
     callback(*arguments)
     flusher.close()

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -16,6 +17,7 @@ from support.waiting import wait_until
 
 from logctl.engine.broker.request import Peer, Request
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.network.broker_timer import BrokerTimer
 from logctl.engine.storage import flusher
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import ApiVersionsRequest
@@ -185,24 +187,29 @@ def test_a_waiting_fetch_is_answered_at_its_deadline(live: LiveServer) -> None:
     assert fetched(client.receive()[1]) == []
 
 
-def test_deadlines_after_a_fetch_that_did_not_wait_are_read_by_the_next_sweep(
-    live: LiveServer, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    server, asked = live.server, threading.Event()
-    request = Request(FetchRequest.api_key, 12, 1, "test", fetch(), Peer(1, "127.0.0.1", 1, "PLAINTEXT"), server.now_ms)
+@pytest.mark.parametrize(("wait_ms", "readings", "ring_ms"), [(0, 0, 1000), (500, 3, 50), (10, 3, 10)])
+def test_a_busy_server_reads_the_deadlines_later_instead_of_after_each_fetch(
+    live, monkeypatch, wait_ms, readings, ring_ms
+):
+    server, asked, delays_s = live.server, [], []
 
-    def are_deadlines_read_after(step: Callable[[], object]) -> bool:
-        asked.clear()
-        step()
+    def call_later(delay_s, ring):
+        delays_s.append(delay_s)
+        return SimpleNamespace(cancel=lambda: None)
+
+    def serve():
         server.end_tick()
-        return asked.is_set()
+        with monkeypatch.context() as patch:
+            patch.setattr(server.broker, "next_deadline_ms", lambda: asked.append(server.now_ms))
+            timer = BrokerTimer(SimpleNamespace(call_later=call_later), lambda: server.now_ms, server.ring)
+            patch.setattr(server, "_timer", timer)
+            for number in range(20):
+                peer = Peer(1000 + number, "127.0.0.1", 1, "PLAINTEXT")
+                server.handle(Request(FetchRequest.api_key, 12, 1, "test", fetch(wait_ms=wait_ms), peer, server.now_ms))
+                server.end_tick()
 
-    def serve() -> list[bool]:
-        server.end_tick()
-        monkeypatch.setattr(server.broker, "next_deadline_ms", asked.set)
-        return [are_deadlines_read_after(step) for step in (lambda: server.handle(request), server.sweep, server.sweep)]
-
-    assert live.run(serve) == [False, True, False]
+    live.run(serve)
+    assert (len(asked), delays_s[-1]) == (readings, ring_ms / 1000)
 
 
 def test_who_hangs_up_while_waiting_is_forgotten(live: LiveServer) -> None:
