@@ -9,14 +9,22 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
+from logctl.admin.restoring.target import (
+    KEPT_SETTINGS,
+    TargetRecords,
+    batch_settings,
+    other_records,
+    restored_resource,
+    timestamp_settings,
+)
 from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
-from logctl.admin.tier.restore_run import KEPT_SETTINGS, CopyArguments, check_target, refuse_faults, restored_resource
+from logctl.admin.tier.restore_run import CopyArguments, check_target, refuse_faults
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
-from logctl.admin.tier.restore_target import RestoreCheckpoint, TargetRecords, other_records
+from logctl.admin.tier.restore_target import RestoreCheckpoint
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import replaced_text, segment_name
-from logctl.admin.topics.changes import CreateTopic, CreateTopicArguments, create
+from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.wording import counted, listed
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
@@ -26,11 +34,6 @@ from logctl.tier.objects import topic_folder, topic_of_folder
 from logctl.tier.store import ObjectStore
 from logctl.wire.primitives import uuid_text
 
-_USUAL_BATCH_BYTES: Final = 1_048_588
-_REQUEST_BYTES: Final = 100 << 20
-_UNLIMITED: Final = str((1 << 63) - 1)
-_ANY_TIMESTAMP: Final = {"message.timestamp.before.max.ms": _UNLIMITED, "message.timestamp.after.max.ms": _UNLIMITED}
-_ANY_TIMESTAMP_BEFORE_3_6: Final = {"message.timestamp.difference.max.ms": _UNLIMITED}
 _WARNINGS_SHOWN: Final = 20
 
 
@@ -74,7 +77,7 @@ class RestoreRequest(NamedTuple):
             raise UsageError(message, f"give --partitions {needed}")
         topic = observe(session, self.create.wants()).topics.get(self.create.name)
         if topic is None:
-            return RestoreTopic(self, store.url, folder, selections, _timestamp_settings(session, self.create.name))
+            return RestoreTopic(self, store.url, folder, selections, timestamp_settings(session, self.create.name))
         check_target(topic, folder, needed)
         by_number = {selection.number: selection for selection in selections}
         held = ranges(session.cluster, [(topic.name, one.number) for one in topic.partitions], False, session.deadline)
@@ -134,14 +137,6 @@ class RestoreRequest(NamedTuple):
         TargetRecords(session.cluster, place, (0, min(end, first.header.count)), session.deadline).expect(first)
 
 
-def _timestamp_settings(session: Session, name: str) -> Mapping[str, str]:
-    """The settings with which this cluster accepts records of any time."""
-    trial = CreateTopicArguments(name=name, partitions=1, replication_factor=1, configs=_ANY_TIMESTAMP, assignment=[])
-    refusals = create(session, trial, True).values()
-    is_older = any(error is not None and error.kafka_name == "INVALID_CONFIG" for error in refusals)
-    return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
-
-
 class RestoreTopic(NamedTuple):
     """`shown_url` has no credentials. `found_records`: what an existing target holds."""
 
@@ -199,7 +194,7 @@ class RestoreTopic(NamedTuple):
             return plan
         # A batch is not larger than its segment; the largest is known only when all bytes are read.
         largest = max(part.size_bytes for one in self.selections for part in one.ranges)
-        batches = {"max.message.bytes": str(max(_USUAL_BATCH_BYTES, min(largest, _REQUEST_BYTES)))}
+        batches = batch_settings(largest)
         configs = {**KEPT_SETTINGS, **self.timestamp_settings, **batches, **asked.configs}
         partitions = asked.partitions or self.selections[-1].number + 1
         return asked._replace(partitions=partitions, configs=configs).plan(snapshot)

@@ -2,41 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Callable, Iterator
+from typing import Final
 
+from logctl.admin.restoring.batches import PlainBatch, built_batch, is_plain
 from logctl.admin.tier import store_contents as contents
 from logctl.admin.tier.restore_selection import PartitionSelection, SelectedRange
 from logctl.common.errors import OperationFailed
 from logctl.tier import objects
 from logctl.tier.objects import Manifest
 from logctl.tier.store import ObjectDamaged, ObjectStore
-from logctl.wire import compression, records
+from logctl.wire import records
 from logctl.wire.errors import WireError
 
 SKIP_HINT: Final = "repair the objects in the remote store, or add --skip-damaged to restore the other records"
 _READ_AHEAD_THREADS: Final = 3
-
-
-class PlainBatch(NamedTuple):
-    """A batch with consecutive offsets and its own timestamps, so that a broker accepts it from a producer."""
-
-    header: records.BatchHeader
-    data: records.Buffer
-
-    def new_records(self) -> list[records.NewRecord]:
-        """Raises OperationFailed."""
-        try:
-            found = records.unchecked_records(self.data, self.header)
-            return [records.NewRecord(one.key, one.value, one.headers, one.timestamp) for one in found]
-        except WireError as error:
-            message = f"the record batch at offset {self.header.base_offset} is malformed: {error}"
-            raise OperationFailed(message) from None
-
-
-def built_batch(new: Sequence[records.NewRecord], codec: int) -> PlainBatch:
-    data = records.build_batch(new, compression=compression.NAMES[codec])
-    return PlainBatch(records.read_header(data), data)
 
 
 class RestoredBatches:
@@ -72,9 +52,7 @@ class RestoredBatches:
                 self._check_marker(part, batch)
             elif header.count and not (header.is_transactional and self._is_dropped(header)):
                 plain = PlainBatch(header, batch.data)
-                has_own_times = not header.attributes & (records.LOG_APPEND_TIME | records.DELETE_HORIZON)
-                is_ready = has_own_times and header.count == header.last_offset_delta + 1
-                yield plain if is_ready else built_batch(plain.new_records(), header.compression)
+                yield plain if is_plain(header) else built_batch(plain.new_records(), header.compression)
 
     def _sound(self, part: SelectedRange) -> Iterator[contents.CheckedBatch]:
         """Goes on in the next copy after damage."""

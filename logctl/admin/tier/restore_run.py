@@ -7,27 +7,27 @@ from collections.abc import Generator, Iterator, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
-from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe_topics
+from logctl.admin.changes.snapshot import BY_STEP, Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.tier.restore_batches import SKIP_HINT, PlainBatch, RestoredBatches
+from logctl.admin.restoring.batches import PlainBatch
+from logctl.admin.restoring.target import (
+    KEPT_SETTINGS,
+    TargetRecords,
+    awaited_topic,
+    end_offsets,
+    other_records,
+    restored_resource,
+)
+from logctl.admin.restoring.writer import PartitionAppender, new_producer
+from logctl.admin.tier.restore_batches import SKIP_HINT, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
-from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition, TargetRecords, other_records
-from logctl.admin.tier.restore_writer import PartitionAppender, new_producer
+from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.wording import counted
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import ranges
+from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed, StalePlan
 from logctl.tier.objects import topic_folder, topic_of_folder
-
-KEPT_SETTINGS: Final = {
-    "retention.ms": "-1",
-    "retention.bytes": "-1",
-    "cleanup.policy": "delete",
-    "message.timestamp.type": "CreateTime",
-}
-"""With other values the cluster could delete restored records, or replace their timestamps."""
 
 _PROGRESS_S: Final = 0.2
 _CHECKPOINT_BYTES: Final = 16 << 20
@@ -44,10 +44,6 @@ class CopyArguments(TypedDict):
     lost_offsets: int
     unknown_ends: int
     has_faults: bool
-
-
-def restored_resource(topic: str) -> Resource:
-    return Resource("records", f"of topic {topic}")
 
 
 def check_target(topic: Topic, folder: str, partitions: int) -> None:
@@ -119,7 +115,7 @@ class _RestoreRun:
     def _restore(self) -> Generator[Event, None, str]:
         selections = self._selections()
         self._total_bytes = sum(selection.size_bytes for selection in selections)
-        ends = self._end_offsets(self._target())
+        ends = end_offsets(self._cluster, self._target(), self._deadline)
         for number in ends.keys() - self._planned.keys():
             if ends[number]:
                 detail = "the store has no records for this partition, so the partition must be empty"
@@ -133,7 +129,7 @@ class _RestoreRun:
             expected[selection.number] = yield from self._write(selection, resumptions[selection.number])
             self._done_partitions += 1
         topic_id = self._topic_id
-        if self._end_offsets(self._target()) != expected or self._topic_id != topic_id:
+        if end_offsets(self._cluster, self._target(), self._deadline) != expected or self._topic_id != topic_id:
             raise OperationFailed(
                 f"another client changed topic {self._topic} during the restore: its id or end offsets are unexpected",
                 "use --as NAME to restore the records into a topic that no producer writes to",
@@ -152,24 +148,10 @@ class _RestoreRun:
         return selections
 
     def _target(self) -> Topic:
-        """A new topic may take a moment to reach all brokers."""
-        self._deadline.renew()
-        backoff, wants = Backoff(), SnapshotRequest((self._topic,), configs=True)
-        while (topic := observe_topics(self._cluster, wants, self._deadline).topics.get(self._topic)) is None:
-            backoff.pause(self._deadline)
-            if self._deadline.expired:
-                raise OperationFailed(f"topic {self._topic} does not exist, or cannot be described")
+        topic = awaited_topic(self._cluster, self._topic, self._deadline)
         check_target(topic, self._folder, max(self._planned) + 1)
         self._topic_id = topic.topic_id
         return topic
-
-    def _end_offsets(self, topic: Topic) -> dict[int, int]:
-        held = ranges(self._cluster, [(topic.name, one.number) for one in topic.partitions], False, self._deadline)
-        for place, (first, _) in held.items():
-            if first:
-                detail = f"the partition starts at offset {first}, but a restore needs one that starts at offset 0"
-                raise other_records(place, detail)
-        return {number: end for (_, number), (_, end) in held.items()}
 
     def _batches(self, selection: PartitionSelection) -> RestoredBatches:
         source = RestoredBatches(self._store, selection, self._skip if self._skips_damage else None, self._count)

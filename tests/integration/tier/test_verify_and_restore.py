@@ -34,8 +34,8 @@ from support.ports import free_port
 from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.restoring.writer import PartitionAppender
 from logctl.admin.tier import restore_run, store_contents
-from logctl.admin.tier.restore_writer import PartitionAppender
 from logctl.admin.tier.store_access import reported_url
 from logctl.admin.topics import tier_metadata
 from logctl.common.errors import OperationFailed, UsageError
@@ -345,7 +345,7 @@ def test_a_restore_that_was_killed_continues(logctl: TierCommands, address: str,
     line = f"tier restore killed --tier {made.root} -b {address}"
     program = (
         "import os, sys\n"
-        "from logctl.admin.tier.restore_writer import PartitionAppender as Appender\n"
+        "from logctl.admin.restoring.writer import PartitionAppender as Appender\n"
         "from logctl.cli.main import main\n"
         "append = Appender.append\n"
         "Appender.append = lambda it, batch: os.kill(os.getpid(), 9) if it.end_offset == 700 else append(it, batch)\n"

@@ -10,7 +10,7 @@ from __future__ import annotations
 from struct import Struct
 from typing import Final
 
-from logctl.admin.tier.restore_batches import PlainBatch, built_batch
+from logctl.admin.restoring.batches import PlainBatch, built_batch
 from logctl.client.batch_sender import (
     MAX_IN_FLIGHT,
     SEQUENCE_MASK,
@@ -131,7 +131,7 @@ class PartitionAppender(BatchSender[EncodedBatch]):
     def _refusal(self, refused: BatchRefused[EncodedBatch]) -> LogctlError:
         if refused.code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
             return OperationFailed(
-                f"the restore from remote storage cannot continue at offset {self._acknowledged_offset}: "
+                f"the restore cannot continue at offset {self._acknowledged_offset}: "
                 f"the end offset of {self._where} has changed",
                 "repeat the command when no other restore of this topic is running",
             )

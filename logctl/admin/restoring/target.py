@@ -1,0 +1,141 @@
+"""The topic that a restore writes to: its settings meanwhile, and the comparison of the records that it already has."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
+from logctl.admin.contexts.session import Session
+from logctl.admin.restoring.batches import PlainBatch
+from logctl.admin.topics.changes import CreateTopicArguments, create
+from logctl.client.batch_reader import Batches, BatchReader
+from logctl.client.batch_sender import SEQUENCE_MASK
+from logctl.client.consumer import ConsumeOptions
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import ranges
+from logctl.client.routing import Cluster
+from logctl.client.span_reader import PartitionUnreadable
+from logctl.common.errors import Declined, OperationFailed
+from logctl.wire import records
+from logctl.wire.errors import WireError
+
+KEPT_SETTINGS: Final = {
+    "retention.ms": "-1",
+    "retention.bytes": "-1",
+    "cleanup.policy": "delete",
+    "message.timestamp.type": "CreateTime",
+}
+"""With other values the cluster could delete restored records, or replace their timestamps."""
+
+_USUAL_BATCH_BYTES: Final = 1_048_588
+_REQUEST_BYTES: Final = 100 << 20
+_UNLIMITED: Final = str((1 << 63) - 1)
+_ANY_TIMESTAMP: Final = {"message.timestamp.before.max.ms": _UNLIMITED, "message.timestamp.after.max.ms": _UNLIMITED}
+_ANY_TIMESTAMP_BEFORE_3_6: Final = {"message.timestamp.difference.max.ms": _UNLIMITED}
+
+
+def restored_resource(topic: str) -> Resource:
+    return Resource("records", f"of topic {topic}")
+
+
+def timestamp_settings(session: Session, name: str) -> Mapping[str, str]:
+    """The settings with which this cluster accepts records of any time."""
+    trial = CreateTopicArguments(name=name, partitions=1, replication_factor=1, configs=_ANY_TIMESTAMP, assignment=[])
+    refusals = create(session, trial, True).values()
+    is_older = any(error is not None and error.kafka_name == "INVALID_CONFIG" for error in refusals)
+    return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
+
+
+def batch_settings(largest_bytes: int) -> Mapping[str, str]:
+    """Return the settings with which a topic accepts batches of this size."""
+    return {"max.message.bytes": str(max(_USUAL_BATCH_BYTES, min(largest_bytes, _REQUEST_BYTES)))}
+
+
+def awaited_topic(cluster: Cluster, name: str, deadline: Deadline) -> Topic:
+    """Return a topic with its settings. A new topic may take a moment to reach all brokers."""
+    deadline.renew()
+    backoff, wants = Backoff(), SnapshotRequest((name,), configs=True)
+    while (topic := observe_topics(cluster, wants, deadline).topics.get(name)) is None or topic.configs is None:
+        backoff.pause(deadline)
+        if deadline.expired:
+            raise OperationFailed(f"topic {name} does not exist, or cannot be described")
+    return topic
+
+
+def end_offsets(cluster: Cluster, topic: Topic, deadline: Deadline) -> dict[int, int]:
+    """Return the end offset of each partition. Raises Declined if a partition has lost its first records."""
+    held = ranges(cluster, [(topic.name, entry.number) for entry in topic.partitions], False, deadline)
+    for place, (first, _) in held.items():
+        if first:
+            detail = f"the partition starts at offset {first}, but a restore needs one that starts at offset 0"
+            raise other_records(place, detail)
+    return {number: end for (_, number), (_, end) in held.items()}
+
+
+def other_records(place: tuple[str, int], detail: str) -> Declined:
+    return Declined(
+        f"partition {place[1]} of topic {place[0]} holds records that do not match the remote store: {detail}",
+        "restore into a new topic with --as NAME",
+    )
+
+
+class TargetRecords:
+    """Reads a partition between two offsets. `producer`: that of the last batch, if a restore may have written it."""
+
+    def __init__(self, cluster: Cluster, place: tuple[str, int], span: tuple[int, int], deadline: Deadline) -> None:
+        self.offset, self._end_offset = span
+        self.producer: tuple[int, int] | None = None
+        self._place = place
+        self._batches = self._read(cluster, span, deadline)
+        self._decoded: deque[records.NewRecord] = deque()
+
+    @property
+    def is_exhausted(self) -> bool:
+        return self.offset >= self._end_offset
+
+    def expect(self, wanted: PlainBatch) -> None:
+        """Raises Declined unless the next records are those of this batch."""
+        if not self._decoded:
+            found = self._next()
+            if _content(found) == _content(wanted):
+                self.offset += wanted.header.count
+                return
+            self._decoded.extend(found.new_records())
+        for record in wanted.new_records():
+            if not self._decoded:
+                self._decoded.extend(self._next().new_records())
+            if self._decoded.popleft() != record:
+                raise other_records(self._place, f"the record at offset {self.offset} differs")
+            self.offset += 1
+
+    def _next(self) -> PlainBatch:
+        found = next(self._batches, None)
+        if found is None or found.header.base_offset != self.offset or not found.header.count:
+            raise other_records(self._place, f"the record batches differ at offset {self.offset}")
+        header = found.header
+        is_ours = header.base_sequence == self.offset & SEQUENCE_MASK and not header.is_transactional
+        self.producer = (header.producer_id, header.producer_epoch) if is_ours else None
+        return found
+
+    def _read(self, cluster: Cluster, span: tuple[int, int], deadline: Deadline) -> Iterator[PlainBatch]:
+        topic, number = self._place
+        options = ConsumeOptions(partitions=(number,), spans={number: span}, timeout_s=deadline.timeout_s)
+        reader = BatchReader(cluster, [topic], options)
+        deadline.renew()
+        reader.open(deadline)
+        for event in reader.batches():
+            if isinstance(event, PartitionUnreadable):
+                raise event.error
+            for data in event.batches if isinstance(event, Batches) else ():
+                try:
+                    yield PlainBatch(records.check_batch(data), data)
+                except WireError as error:
+                    raise OperationFailed(f"partition {number} of topic {topic} is damaged: {error}") from None
+
+
+def _content(batch: PlainBatch) -> tuple[int, int, int, bytes]:
+    header = batch.header
+    kind = header.attributes & ~records.TRANSACTIONAL
+    return kind, header.count, header.base_timestamp, bytes(batch.data[records.HEADER_BYTES :])
