@@ -14,6 +14,7 @@ from logctl.admin.records.text import BatchWriter, Forms
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
+from logctl.client.aborted import AbortWatch
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.span_reader import Notice
 from logctl.common.errors import UsageError
@@ -197,6 +198,8 @@ def consume(
 def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_once: bool) -> None:
     """Write records as they come: exact bytes to a file or pipe, control characters spelt out at a terminal."""
     terminal = sys.stdout.isatty()
+    aborts = AbortWatch()
+    consumer.on_walked = aborts.add
     _write(printed.head, terminal, at_once)
     try:
         for event in consumer.read():
@@ -210,6 +213,8 @@ def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_on
             search.saw(event)
     finally:
         search.clear()
+    if aborts.has_read_aborted and search.matched:
+        output.warn("records of aborted transactions were read too; --isolation read_committed leaves them out")
     _note_no_match(consumer, printed, search)
 
 

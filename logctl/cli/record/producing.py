@@ -10,6 +10,7 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import duration_text
 from logctl.admin.records.key_placement import quoted_key
 from logctl.admin.records.numbers import number_text
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
@@ -19,11 +20,15 @@ from logctl.cli.shell import output
 from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.throttling import announcer
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer, Tally
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.files.text import STDIN, source_name
 
+_RECENT_MS: Final = 60_000
+"""Younger timestamps are not worth a request for the topic's retention."""
+_SETTINGS_TIMEOUT_S: Final = 3.0
 _TOMBSTONE_PATIENCE_S: Final = 1.0
 """Held tombstones wait so long for more input, because each search for keys reads the whole topic."""
 
@@ -183,13 +188,33 @@ def feed(
     """Hand all records of the input to the producer; also those before an invalid line, whose error is raised."""
     router = KeyRouter(cluster, producer, source.finds_keys, progress, lambda: interrupts.pending)
     try:
-        _route(router, producer, source, interrupts, progress)
+        oldest_ms = _route(router, producer, source, interrupts, progress)
     except (UsageError, InputStopped):
         router.release()
         raise
     router.release()
     progress.clear()
     router.report(lambda key: _key_text(key, source.key_format))
+    if oldest_ms is not None and (age_ms := now_ms() - oldest_ms) > _RECENT_MS:
+        _warn_if_expired(cluster, producer.topic, age_ms)
+
+
+def _warn_if_expired(cluster: Cluster, topic: str, age_ms: int) -> None:
+    """Warn if the topic's retention deletes records of this age, as far as the user may read the settings."""
+    from logctl.client.admin.configs import TopicSettings, topic_settings
+
+    with suppress(LogctlError):
+        settings = topic_settings(cluster, [topic], Deadline(_SETTINGS_TIMEOUT_S)).get(topic)
+        values = settings.values if isinstance(settings, TopicSettings) else {}
+        expires = (
+            "delete" in values.get("cleanup.policy", "") and values.get("message.timestamp.type") != "LogAppendTime"
+        )
+        if expires and 0 <= (retention_ms := int(values.get("retention.ms", -1))) < age_ms:
+            output.warn(
+                f"some timestamps are older than the retention of topic {topic} ({duration_text(retention_ms)}), so "
+                f"the cluster may delete these records at once; to keep them, run "
+                f"`logctl config set --topic {topic} retention.ms=-1`"
+            )
 
 
 def _key_text(key: bytes, form: str) -> str:
@@ -200,7 +225,9 @@ def _key_text(key: bytes, form: str) -> str:
 
 def _route(
     router: KeyRouter, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
-) -> None:
+) -> int | None:
+    """Pass the input to the router, and return the oldest timestamp that was given."""
+    oldest_ms = None
     meter = intake.Meter(source.files)
     is_typed = STDIN in source.files and sys.stdin.isatty()  # a progress line would overwrite the typed text
     for records in source.records(interrupts, meter, lambda: _TOMBSTONE_PATIENCE_S if router.is_holding else 0.0):
@@ -210,13 +237,17 @@ def _route(
             continue
         if isinstance(records, LineRun):
             router.add_run(records, source.partition)
+            oldest_ms = source.plain.timestamp if source.plain.timestamp >= 0 else None
         else:
             for (record, named), line in records:
                 router.add(record, line, source.partition if source.partition is not None else named)
+                if record.timestamp >= 0 and (oldest_ms is None or record.timestamp < oldest_ms):
+                    oldest_ms = record.timestamp
         if not is_typed and progress.due():
             rate = producer.tally.acknowledged / progress.elapsed_s
             read = "" if meter.share is None else f", {meter.share:.0%} of the input read"
             progress.show_line(f"producing: {_count_text(producer)}, {rate:,.0f} records/s{read}")
+    return oldest_ms
 
 
 def _summary(topic: str, tally: Tally, acks: int) -> str:
