@@ -54,6 +54,7 @@ nav:
           - guides/power-cut.md
           - guides/upgrading.md
           - guides/apache-kafka.md
+          - guides/accidents.md
           - guides/tiered-storage.md
           - guides/mirror.md
       - The platform:
@@ -88,6 +89,7 @@ nav:
           - reference/containers.md
           - reference/security.md
           - reference/tiered-storage.md
+          - reference/backup.md
           - reference/metrics.md
           - reference/files.md
           - reference/protocol.md

@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 _PACKAGE: Final = "logctl.services"
-SERVICES: Final = ["registry", "connect", "sql", "mirror", "exporter"]
+SERVICES: Final = ["registry", "connect", "sql", "mirror", "backup", "exporter"]
 """The folders of the services. Health checks, flags and dashboard views follow this order."""
 
 
@@ -100,6 +100,8 @@ class ResourceKind(NamedTuple):
     """(step) -> the lines that a preview shows below a step of this kind."""
     ruled_actions: tuple[RuledAction, ...] = ()
     """The actions of a service from which a site can protect resources (`rules/affected.py`)."""
+    ruled_steps: str = ""
+    """(step, session) -> the ordinary steps with the same effect, which a site's rules judge in the step's place."""
 
     @property
     def observer(self) -> str:
@@ -141,6 +143,7 @@ class ServiceCommand(NamedTuple):
     secret_verbs: tuple[str, ...] = ()
     """The verbs whose arguments may hold a secret, and are left out of the journal."""
     needs_broker: bool = True
+    verbs_without_broker: tuple[str, ...] = ()
     runs_between_clusters: bool = False
     """`logctl WORD run` names its clusters with options of its own."""
     to_names: str = ""
@@ -220,6 +223,10 @@ class Plugin(NamedTuple):
     """(the ACLs to add, the present ACLs) -> warnings about what the new ACLs open through the service."""
     metrics: str = ""
     """The module with the service's ALERTS and PANELS for `logctl metrics setup`."""
+    plan_saving: str = ""
+    """(plan, session) -> plan. In a context with a backup store, adds SAVE_FIRST to the steps that delete records."""
+    save_first: str = ""
+    """(session, the value of SAVE_FIRST) -> events. Runs before such a step, which is not sent after an error."""
 
 
 @cache
@@ -250,5 +257,6 @@ def needs_broker(command: str, *, has_topic: bool) -> bool:
     """Return whether a command, such as 'topic list', needs a broker. Others use only a service or an object store."""
     if command in ("tier list", "tier restore"):
         return has_topic
-    service = service_commands().get(command.partition(" ")[0])
-    return service is None or service.needs_broker
+    noun, _, verb = command.partition(" ")
+    service = service_commands().get(noun)
+    return service is None or (service.needs_broker and verb not in service.verbs_without_broker)

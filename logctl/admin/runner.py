@@ -36,7 +36,7 @@ from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
-from logctl.admin.plugins import ResourceKind, load, service_commands
+from logctl.admin.plugins import ResourceKind, hooks, load, service_commands
 from logctl.admin.rules.applicable import ruling_contexts
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -193,7 +193,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
     for kind in _step_kinds(plan):
         if kind.check_new_plan:
             plan = load(kind.check_new_plan)(plan, session)
-    run = ChangeRun(session, plan, origin)
+    run = ChangeRun(session, with_saved_deletions(plan, session), origin)
     return _throttled_undo(_rechecked(run), operation) if origin.undoes else run
 
 
@@ -206,6 +206,15 @@ def _throttled_undo(run: ChangeRun, operation: Operation) -> ChangeRun:
     from logctl.admin.moves.undo_throttle import with_default_throttle
 
     return ChangeRun(run.session, with_default_throttle(run.plan, run.session), run.origin)
+
+
+def with_saved_deletions(plan: Plan, session: Session) -> Plan:
+    """Return the plan in which records are saved before their deletion, if the context names a backup store."""
+    context = session.connection_settings.context
+    if context is not None and context.backup_store:
+        for amend in hooks(lambda plugin: plugin.plan_saving):
+            plan = amend(plan, session)
+    return plan
 
 
 def plan_or_continue(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
@@ -268,7 +277,7 @@ def resume_plan(
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
     planned nor as the plan wants it. Raises OperationFailed if replicas would move to a broker that is not running.
     """
-    return _rechecked(_left_of(session, plan, source, origin, done))
+    return _rechecked(_left_of(session, with_saved_deletions(plan, session), source, origin, done))
 
 
 def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: Iterable[int]) -> ChangeRun:

@@ -50,6 +50,8 @@ from logctl.admin.transactions.listing import ActiveProducer
 from logctl.admin.transactions.listing import DescribedTransaction
 from logctl.admin.transactions.listing import HangingTransaction
 from logctl.admin.transactions.listing import ListedTransaction
+from logctl.services.backup.admin.listing import BackupFault
+from logctl.services.backup.admin.listing import ListedPoint
 from logctl.services.connect.admin.listing import ConnectCluster
 from logctl.services.connect.admin.listing import ConnectorOffset
 from logctl.services.connect.admin.listing import DescribedConnector
@@ -75,6 +77,7 @@ from logctl.services.sql.admin.query_listing import ListedQuery
 __all__ = [
     "ActiveProducer",
     "ApiItem",
+    "BackupFault",
     "CapabilityItem",
     "ClusterInfo",
     "ConnectCluster",
@@ -116,6 +119,7 @@ __all__ = [
     "ListedPlan",
     "ListedPlaybook",
     "ListedPlugin",
+    "ListedPoint",
     "ListedProgress",
     "ListedQuery",
     "ListedQuota",

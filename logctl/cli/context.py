@@ -42,6 +42,16 @@ _Rules = Annotated[
     str | None,
     typer.Option("--rules", metavar="FILE", help="File of protected resources and conditions on topics."),
 ]
+_BackupStore = Annotated[
+    str | None,
+    typer.Option(
+        "--backup-store", metavar="URL", help="Folder or bucket for backups; topics are saved there before a deletion."
+    ),
+]
+_Colour = Annotated[
+    str | None,
+    typer.Option("--colour", "--color", metavar="COLOUR", help="Colour in which the context's name is shown."),
+]
 _ClusterId = Annotated[
     str | None,
     typer.Option(
@@ -106,6 +116,7 @@ def register(app: typer.Typer) -> None:
 
 class ShownContext(ListedContext):
     rules: Annotated[str | None, "path of the file with the site's rules"]
+    backup_store: Annotated[str | None, "folder or bucket in which topics are saved before a deletion"]
     command_config: Annotated[str | None, "file of client properties; the context's own properties override the file"]
     properties: Annotated[dict[str, str], "client properties; for a secret, only its source, such as env:VAR"]
     nodes: Annotated[list[str], "names of the cluster's machines that this context lists for SSH access"]
@@ -140,6 +151,7 @@ SHOWN: Final = Listing(
         Column("NODE-FIELDS", lambda item: json.dumps(item["node_fields"], ensure_ascii=False), wide=True),
         LISTED.columns[-1],  # the columns of CSV keep their places
         plain("RULES", "rules", wide=True),
+        plain("BACKUP-STORE", "backup_store", wide=True),
     ),
 )
 TESTED: Final = Listing(
@@ -194,11 +206,13 @@ def show_command(_: None, name: MaybeName = None) -> View:
     context = contexts.named(_name_or_current(name, contexts))
     properties = {key: shown(key, value) for key, value in context.properties.items()}
     more = {"command_config": command_config_of(context), "properties": properties, "nodes": list(context.nodes)}
+    more["backup_store"] = context.backup_store
     nodes = merged_fields(context)
     view = SHOWN.view(
         [{**context_item(context, contexts), **more, "node_fields": nodes, "rules": context.rules_path or None}]
     )
     lines = [f"rules: {context.rules_path}"] if context.rules else []
+    lines += [f"backup store: {context.backup_store}"] if context.backup_store else []
     lines += [line for node, fields in nodes.items() for line in _node_lines(node, fields)]
     return view._replace(footnotes=[f"route: {context.route_options}", *lines] if context.route_options else lines)
 
@@ -262,12 +276,10 @@ def add_command(
         ),
     ] = None,
     cluster_id: _ClusterId = None,
-    colour: Annotated[
-        str | None,
-        typer.Option("--colour", "--color", metavar="COLOUR", help="Colour in which the context's name is shown."),
-    ] = None,
+    colour: _Colour = None,
     guard: _Guard = "none",
     rules: _Rules = None,
+    backup_store: _BackupStore = None,
     ssh: _Ssh = None,
     proxy: _Proxy = None,
     proxy_password: _ProxyPassword = None,
@@ -287,7 +299,7 @@ def add_command(
     from logctl.admin.contexts.routes import with_route
 
     context = made(name, bootstrap, properties or (), command_config, cluster_id, colour, guard)
-    context = with_route(context, ssh, proxy, proxy_password, mappings or ())
+    context = _with_store(with_route(context, ssh, proxy, proxy_password, mappings or ()), backup_store)
     if rules is not None:
         context = context._replace(rules=os.path.abspath(os.path.expanduser(required(rules, "--rules names no file"))))
     _check_rules(context)
@@ -305,6 +317,14 @@ def add_command(
     output.note(f"added context {name}" + (", which is now the current context" if use else ""))
     if context.route_options:
         output.note(f"next: check the route to each broker with `logctl context test {name}`")
+
+
+def _with_store(context: Context, store: str | None) -> Context:
+    if store is None:
+        return context
+    from logctl.tier.location import url_of
+
+    return context._replace(backup_store=url_of(store))
 
 
 def _check_rules(context: Context) -> None:
@@ -339,6 +359,8 @@ def _warnings(context: Context, before: Context | None) -> Iterator[str]:
         yield f"context {name} no longer has the guard {before.guard}; to keep it, add --guard {before.guard}"
     if before.rules and not context.rules:
         yield f"context {name} no longer has rules; to keep them, add --rules {before.rules_path}"
+    if before.backup_store and not context.backup_store:
+        yield f"context {name} no longer saves deleted topics; to keep that, add --backup-store {before.backup_store}"
     has_lost_tunnel = (before.ssh or before.proxy) and not (context.ssh or context.proxy)
     if has_lost_tunnel or (before.address_map and not context.route_options):
         yield f"context {name} now connects directly; to keep its route, add {before.route_options}"

@@ -118,8 +118,8 @@ class FolderStore:
                 raise StoreFault(f"The folder {self._root} of tiered storage does not exist", hint) from None
             if isinstance(error, FileNotFoundError) and key is not None:
                 raise ObjectMissing(self.url, key) from None
-            hint = "Check the tiered storage folder's permissions and the free space of its volume"
-            message = f"The tiered storage path {error.filename or self._root} cannot be {verb}: {error.strerror}"
+            hint = "Check the permissions of the store's folder and the free space of its volume"
+            message = f"The store's path {error.filename or self._root} cannot be {verb}: {error.strerror}"
             raise StoreFault(message, hint) from None
 
 

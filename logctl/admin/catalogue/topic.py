@@ -589,6 +589,7 @@ def delete(
     """Delete topics with all their records, and wait until the topics are gone.
 
     Needs confirmation or -y. --dry-run shows which topics a pattern matches. Replaces kafka-topics --delete.
+    If the context has a backup store, the topics are saved first, and `logctl audit undo` restores them.
     """
     from logctl.admin.topics.changes import DeleteTopics
     from logctl.admin.topics.topics import selection_of

@@ -49,7 +49,7 @@ from logctl.admin.changes.events import (
     Verified,
     Waiting,
 )
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, refuse_other_services
+from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step, refuse_other_services
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import (
@@ -64,7 +64,7 @@ from logctl.admin.changes.state_check import (
     state_of,
 )
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import load
+from logctl.admin.plugins import hooks, load
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.validation import warn_if_unvalidated
@@ -362,6 +362,9 @@ class _Run:
     def _take(self, number: int, step: Step) -> Iterator[Event]:
         resources = about(self._plan, step)
         try:
+            if SAVE_FIRST in step.arguments:
+                for save in hooks(lambda plugin: plugin.save_first):
+                    yield from save(self._session, step.arguments[SAVE_FIRST])
             done = action_named(step.action)(self._session, step.arguments, False)
             outcomes = (yield from done) if isinstance(done, Generator) else done
         except DeadlineExceeded as lost:

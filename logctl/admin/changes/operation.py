@@ -26,6 +26,8 @@ RESTORE_THROTTLES: Final = "throttles.restore"
 IMPLIED: Final = "implied"
 """In the arguments of a step: the command did not ask for the step, and its resources end as they began. The output
 for programs leaves them out of `changes`."""
+SAVE_FIRST: Final = "save_first"
+"""In the arguments of a step that deletes records: where the records are saved before the step is sent."""
 
 
 class Change(NamedTuple):
@@ -211,6 +213,20 @@ class Operation(Protocol):
     def wants(self) -> SnapshotRequest: ...
 
     def plan(self, snapshot: Snapshot) -> Plan: ...
+
+
+class ReadyPlan(NamedTuple):
+    """An operation whose plan was made while it was resolved, from more than a snapshot holds."""
+
+    ready: Plan
+
+    def check(self) -> None: ...
+
+    def wants(self) -> SnapshotRequest:
+        return self.ready.wants
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        return self.ready
 
 
 @runtime_checkable

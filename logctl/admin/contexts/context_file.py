@@ -117,6 +117,8 @@ class _Reader:
             raise self._wrong(node, f"{name}.{field} is empty", "give a value, or remove the field to connect directly")
         if not text and field == "rules":
             raise self._wrong(node, f"{name}.{field} is empty", "name the rules file, or remove the field")
+        if field == "backup_store" and not (text.startswith(("/", "~")) or "://" in text):
+            raise self._wrong(node, f"{name}.{field} is no URL or absolute path", "name the store, or remove the field")
         if field == "proxy":  # here, so that no command shows a URL with a password
             from logctl.security.proxy_tunnel import parse_proxy_url
 

@@ -12,6 +12,7 @@
         colour: red                                # of the name, where it is shown
         guard: type-name                           # none, confirm, type-name, read-only
         rules: /etc/logctl/prod-rules.yaml         # the site's rules (admin/rules)
+        backup_store: s3://backups/prod            # topics are saved there before a deletion
         nodes: {kafka-1: {host: 10.0.0.1}}         # the machines of its nodes (inventory.py)
         ssh: ops@bastion                           # or `proxy`; also `address_map` (routes.py)
 
@@ -60,6 +61,7 @@ class Context(NamedTuple):
     proxy_password: str | None = None
     address_map: Mapping[str, str] = {}
     rules: str | None = None
+    backup_store: str | None = None
 
     @property
     def rules_path(self) -> str:
@@ -88,6 +90,7 @@ _KNOWN: Final[dict[str, tuple[str, ...]]] = {
     "proxy_password": (),
     "address_map": (),
     "rules": (),
+    "backup_store": (),
 }
 
 

@@ -49,6 +49,7 @@ from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
+from logctl.admin.runner import with_saved_deletions
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.patterns import matches
 
@@ -149,7 +150,7 @@ class PlaybookPlanner:
         if validates and not self._unforeseen and not (self._projected and self.projection.affects(wants)):
             raise_refusal(plan, self._session)
         self.projection.add(plan)
-        return plan
+        return with_saved_deletions(plan, self._session)
 
     def _with_new_topics(self, snapshot: Snapshot, wants: SnapshotRequest) -> Snapshot:
         """The snapshot with the settings of topics that an earlier step will create: what every new topic inherits."""

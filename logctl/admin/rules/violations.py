@@ -6,7 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
 from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
+from logctl.admin.plugins import load
 from logctl.admin.rules.affected import AffectedResource, affected_by_step, affected_by_transition
 from logctl.admin.rules.rules_file import SiteRules
 from logctl.admin.rules.topic_forecast import TopicForecast
@@ -15,10 +17,11 @@ from logctl.admin.rules.topic_forecast import TopicForecast
 def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
     """Return a sentence for each resource and rule that the plan breaks. Each stage of a playbook's plan is judged by
     itself, as it will be when it runs. Raises the errors of reading topics."""
-    forecast = TopicForecast(session, plan.steps)
+    stages = [[ruled for step in steps for ruled in _ruled_steps(step, session)] for steps in _stages(plan)]
+    forecast = TopicForecast(session, [step for steps in stages for step in steps])
     absent = {(kind, name) for (kind, name), before, _ in plan.changes if before is None}
     sentences: list[str] = []
-    for steps in _stages(plan):
+    for steps in stages:
         transitions = forecast.advance(steps)
         affected = [resource for step in steps for resource in affected_by_step(step)]
         affected += [resource for transition in transitions for resource in affected_by_transition(transition)]
@@ -32,6 +35,11 @@ def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
             if (objection := condition.objection(before, after))
         ]
     return list(dict.fromkeys(sentences))
+
+
+def _ruled_steps(step: Step, session: Session) -> list[Step]:
+    equivalents = resource_kind(step.action.partition(".")[0]).ruled_steps
+    return list(load(equivalents)(step, session)) if equivalents else [step]
 
 
 def _stages(plan: Plan) -> list[Sequence[Step]]:

@@ -24,26 +24,26 @@ _SCHEMES: Final = {"s3": "s3", "gcs": "gs", "azure": "az"}
 _NAME_STORE: Final = "name the remote store with --tier URL"
 
 
-def open_named_store(url: str, settings: Mapping[str, str | Secret]) -> ObjectStore:
-    """Open the store. Texts in `settings` go into the journal, so they may name only the sources of secrets. Raises
-    UsageError."""
+def open_named_store(url: str, settings: Mapping[str, str | Secret], option: str = "--tier") -> ObjectStore:
+    """Open the store. Texts in `settings` go into the journal, so they may name only the sources of secrets. `option`
+    is the flag that messages name. Raises UsageError."""
     url = url_of(url)
     scheme, _, path, _ = parse_url(url)
     for name, value in settings.items():
         if name not in _SETTINGS:
-            message = f"--tier-config takes only credentials, and {name} is not a credential setting"
+            message = f"{option}-config takes only credentials, and {name} is not a credential setting"
             raise UsageError(message, f"use {', '.join(_SETTINGS)}")
         if scheme == "file" or _SCHEMES.get(name.split(".")[3], scheme) != scheme:
-            raise UsageError(f"--tier-config: {name} has no effect on a {scheme}:// store", f"leave out {name}")
+            raise UsageError(f"{option}-config: {name} has no effect on a {scheme}:// store", f"leave out {name}")
         if name == names.INSTANCE_METADATA and str(value).lower() not in ("true", "false"):
-            raise UsageError(f"--tier-config: {name} must be true or false")
+            raise UsageError(f"{option}-config: {name} must be true or false")
         if name in names.SECRET_SETTINGS and isinstance(value, str) and (not is_reference(value) or value == "prompt:"):
             raise UsageError(
-                f"--tier-config: {name} must say where to read the secret: a variable, file or keyring entry",
+                f"{option}-config: {name} must say where to read the secret: a variable, file or keyring entry",
                 "write the secret's source as env:NAME, file:PATH or keyring:SERVICE/USER",
             )
     if scheme == "file" and not os.path.isdir(path):
-        hint = "mount the remote store's volume, or name its folder on this machine with --tier"
+        hint = f"mount the remote store's volume, or name its folder on this machine with {option}"
         raise UsageError(f"the remote store {path} is not a folder on this machine", hint)
     texts = {name: value.reveal() if isinstance(value, Secret) else value for name, value in settings.items()}
     return open_store(url, texts)

@@ -201,6 +201,9 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
     flags = ChangeFlags(yes=True, confirmed=name)
     if not keep and ruling_contexts(session, session.cluster.refresh(session.deadline).cluster_id):
         session = session.overriding("the temporary topic of `logctl record perf`")
+    if (context := session.connection_settings.context) is not None:  # generated records need no backup
+        settings = session.connection_settings._replace(context=context._replace(backup_store=None))
+        session = session._replace(connection_settings=settings)
     change(session, CreateTopic(name, partitions, replication_factor), flags)
     try:
         yield name

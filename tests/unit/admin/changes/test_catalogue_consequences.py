@@ -28,6 +28,8 @@ WITHOUT_CONSEQUENCES = {
     "query restart": QUERY_STATE,
     "query pause": "the query keeps its offsets and its state",
     "query resume": "the query continues from its offsets",
+    "backup create": "it only reads the cluster",
+    "backup prune": "its plan names the topics whose last copy is removed",
     "tier repair": "it uploads segments that remote storage lacks, and deletes nothing",
 }
 

@@ -1,0 +1,1 @@
+"""Creating, verifying, restoring and pruning backups, and saving topics before their deletion."""

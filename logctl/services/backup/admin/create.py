@@ -1,0 +1,249 @@
+"""Adds a point to a store.
+
+A point holds each topic as it is now. It takes over the extents of the topic's last point that the log still covers,
+and fetches the rest. Whenever the earlier extents are in doubt, the partition is fetched in full.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple, TypedDict
+
+from logctl.admin.changes.consequence import warning
+from logctl.admin.changes.events import Event, Outcomes, Remains, RunningAction, explained
+from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
+from logctl.admin.changes.snapshot import BY_STEP, Resource
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import size_text
+from logctl.admin.tier.store_contents import in_parallel
+from logctl.admin.topics.topics import no_match
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.log_dirs import leader_sizes
+from logctl.client.deadline import now_ms
+from logctl.client.names import is_internal
+from logctl.client.positions import Range, TopicPartition
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.common.patterns import checked_patterns, matching
+from logctl.services.backup.admin.copying import RecordCopy, Spans, keep_going, replaced_logs
+from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.services.backup.admin.source import BackupSource
+from logctl.services.backup.model.points import (
+    Point,
+    PointIndex,
+    SavedPartition,
+    SavedTopic,
+    extents_from,
+    extents_of,
+    is_compacted,
+    new_point_id,
+    point_time_ms,
+    total_bytes,
+)
+from logctl.services.backup.model.store import BackupDamaged
+
+_RESOURCE: Final = Resource("backup-point", "new")
+_TRANSACTION_WAIT_S: Final = 2.0
+_SUPERSEDED_BYTES: Final = 1 << 20
+_NEVER_SAVED: Final = "internal topics, users, delegation tokens, and the settings of brokers and groups"
+
+
+class CreateArguments(TypedDict):
+    store: StoreLocation
+    topics: list[str]  # names or patterns; empty for all topics
+    full: bool
+    schemas: bool
+
+
+class CreateRequest(NamedTuple):
+    store: StoreOptions
+    topics: Sequence[str]
+    full: bool
+    schemas: bool
+
+    def check(self) -> None: ...
+
+    def resolve(self, session: Session) -> ReadyPlan:
+        location = self.store.locate(session)
+        url = open_backups(location).url
+        names = [
+            topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not is_internal(topic)
+        ]
+        findings = checked_patterns(self.topics, names, "topic", "--topic")
+        chosen = sorted(matching(names, self.topics or ["*"]))
+        if self.topics and not chosen:
+            raise no_match(findings)
+        arguments = CreateArguments(store=location, topics=list(self.topics), full=self.full, schemas=self.schemas)
+        sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
+        step = Step("backup-point.create", f"{sentence}: {listed(chosen, 10)}" if chosen else sentence, arguments)
+        changes, warnings = (Change(_RESOURCE, None, {BY_STEP: True}),), tuple(entry.sentence for entry in findings)
+        return ReadyPlan(Plan(f"add a backup point to {url}", changes, (step,), warnings=warnings))
+
+
+class PointRun:
+    """One run. `deletion`: the label of the deletion that follows. `rereads`: earlier extents are read and checked
+    before the point relies on them; otherwise only their presence is checked."""
+
+    def __init__(
+        self, session: Session, arguments: CreateArguments, deletion: str = "", *, rereads: bool = False
+    ) -> None:
+        self._session, self._arguments, self._deletion, self._rereads = session, arguments, deletion, rereads
+        self._store = open_backups(arguments["store"])
+        self._earlier: dict[str, tuple[str, SavedTopic]] = {}
+        """By name, the topic's last point and the topic in that point."""
+        self.source = BackupSource(session, arguments["topics"])
+        self.ranges: dict[TopicPartition, Range] = {}
+
+    def events(self) -> Generator[Event, None, Point]:
+        session, source = self._session, self.source
+        self._read_earlier_points()  # before the ranges, so that a concurrent run's point never ends behind them
+        source.read_groups()
+        self.ranges, held_back = source.read_ranges(session.timeout_s if self._deletion else _TRANSACTION_WAIT_S)
+        (source.failures if self._deletion else source.warnings).extend(held_back)
+        self._earlier = {name: earlier for name, earlier in self._earlier.items() if name in source.topics}
+        index = PointIndex(id=new_point_id(now_ms()), topics=source.topics)
+        copy = RecordCopy(session, self._store, source, index["id"])
+        self._refuse_failures()
+        yield from copy.run(self._take_over(index["id"]))
+        self._refuse_failures()
+        if not self._deletion:
+            source.add_parts(index, with_schemas=self._arguments["schemas"])
+        extents = list(extents_of(source.topics.values()))
+        for damage in self._store.absent(extents).values():
+            raise OperationFailed(f"no point was added, because {damage.message}", "repeat the command")
+        point = Point(
+            id=index["id"],
+            cluster_id=source.cluster_id,
+            topics={name: topic["id"] for name, topic in source.topics.items()},
+            cluster_topics=source.names,
+            parts=sorted(index.keys() - {"id", "topics"}),
+            deletion=self._deletion,
+            records=sum(extent["records"] for extent in extents),
+            size_bytes=total_bytes(extents),
+            added_bytes=copy.added_bytes,
+            warnings=source.warnings,
+            failures=source.failures,
+        )
+        self._store.commit(point, index, {point_id for point_id, _ in self._earlier.values()})
+        keep_going(session)
+        return point
+
+    def _refuse_failures(self) -> None:
+        if self.source.failures and (self._deletion or not self.source.topics):
+            raise OperationFailed(listed(self.source.failures))
+
+    def _read_earlier_points(self) -> None:
+        source, (points, damaged) = self.source, self._store.points()
+        wanted = {name: topic["id"] for name, topic in source.topics.items()}
+        for point in (point for point in reversed(points) if point["cluster_id"] == source.cluster_id):
+            try:
+                for name, _ in wanted.items() & point["topics"].items():
+                    self._earlier[name] = point["id"], self._store.index(point["id"])["topics"][name]
+                    del wanted[name]
+            except BackupDamaged as damage:
+                damaged[point["id"]] = damage
+        for error in damaged.values():
+            self._session.front_end.warn(error.message)
+
+    def _take_over(self, point_id: str) -> Spans:
+        """Fill the partitions with what earlier points have, and return the offsets that are left to fetch."""
+        source, spans = self.source, {}
+        continued = self._continued_partitions()
+        refetched = set(continued) if self._arguments["full"] else self._damaged(continued) | self._outdated(continued)
+        for place, (start, end) in self.ranges.items():
+            partition, earlier = source.topics[place[0]]["partitions"][place[1]], continued.get(place)
+            partition["history"], partition["end_offset"] = earlier["history"] if earlier else point_id, end
+            if earlier and earlier["end_offset"] < start:
+                gap = f"offsets {earlier['end_offset']} to {start - 1} of {place[0]}:{place[1]}"
+                source.warnings.append(f"{gap} were deleted before they were saved")
+            elif earlier and place not in refetched:
+                partition["extents"], start = earlier["extents"], earlier["end_offset"]
+                partition["last_crc"] = earlier["last_crc"] if start == end else -1
+            if start < end:
+                spans[place] = start, end
+        for name, (_, topic) in self._earlier.items() if source.lacks_groups else ():
+            source.topics[name]["groups"] = topic["groups"] | source.topics[name]["groups"]
+        return spans
+
+    def _continued_partitions(self) -> dict[TopicPartition, SavedPartition]:
+        """Return the saved partitions whose log is still the same, without the records that the log has dropped."""
+        saved: dict[TopicPartition, SavedPartition] = {
+            (name, number): {
+                **partition,
+                "extents": extents_from(partition["extents"], self.ranges[name, number].first),
+            }
+            for name, (_, topic) in self._earlier.items()
+            for number, partition in enumerate(topic["partitions"])
+            if (name, number) in self.ranges
+        }
+        replaced, compared, is_thorough = set(), {}, self._rereads or self._arguments["full"]
+        for place, partition in saved.items():
+            (first, end), saved_end = self.ranges[place], partition["end_offset"]
+            if end < saved_end:
+                replaced.add(place)
+            elif first < saved_end and partition["last_crc"] >= 0 and (end > saved_end or is_thorough):
+                compared[place] = partition
+        for name, number in sorted(replaced | replaced_logs(self._session, compared)):
+            del saved[name, number]
+            self.source.warnings.append(
+                f"the log of {name}:{number} was truncated or replaced, and is saved anew; "
+                f"point {self._earlier[name][0]} has the earlier records"
+            )
+        return saved
+
+    def _damaged(self, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
+        extents = [extent for partition in saved.values() for extent in partition["extents"]]
+        faults = self._store.absent(extents)
+        for damage in in_parallel(self._store.damage_of, extents if self._rereads else ()):
+            keep_going(self._session)
+            faults |= {damage.key: damage} if damage else {}
+        for damage in faults.values():
+            self._session.front_end.warn(f"{damage.message}; its partitions are saved anew")
+        return {place for place in saved if any(extent["object"] in faults for extent in saved[place]["extents"])}
+
+    def _outdated(self, saved: Mapping[TopicPartition, SavedPartition]) -> set[TopicPartition]:
+        """Return the compacted partitions that may have lost an unsaved tombstone, or whose saved records are mostly
+        superseded. Half of the tombstones' lifetime is left for this run."""
+        topics, sizes, outdated = self.source.topics, {}, set()
+        compacted = {
+            name for name, (_, topic) in self._earlier.items() if is_compacted(topic) or is_compacted(topics[name])
+        }
+        grown = [
+            place for place in saved if place[0] in compacted and self.ranges[place].end > saved[place]["end_offset"]
+        ]
+        keep_going(self._session)
+        with suppress(AccessDenied):
+            sizes = leader_sizes(self._session.cluster, grown, self._session.deadline) if grown else {}
+        for place in grown:
+            point_id, earlier = self._earlier[place[0]]
+            lifetime_ms = min(
+                int(topic["effective"].get("delete.retention.ms", 0)) for topic in (earlier, topics[place[0]])
+            )
+            is_large = place in sizes and total_bytes(saved[place]["extents"]) > 2 * sizes[place] + _SUPERSEDED_BYTES
+            if is_large or now_ms() - point_time_ms(point_id) > lifetime_ms / 2:
+                outdated.add(place)
+        return outdated
+
+
+def _events(session: Session, arguments: CreateArguments) -> RunningAction:
+    try:
+        run = PointRun(session, arguments)
+        point = yield from run.events()
+    except DeadlineExceeded as error:  # the outcome is known, unlike that of other steps
+        raise OperationFailed(f"no point was added: {error.message}", error.hint) from error
+    yield from (Remains(warning("backup-gap", sentence)) for sentence in point["warnings"])
+    yield from (Remains(warning("backup-incomplete", sentence), fails=True) for sentence in point["failures"])
+    sentence = (
+        f"saved point {point['id']} with {counted(len(point['topics']), 'topic')} and "
+        f"{counted(point['records'], 'record')} ({size_text(point['added_bytes'])} new); "
+        f"left out: {', '.join([*run.source.left_out, _NEVER_SAVED])}"
+    )
+    seen = {"point": point["id"], "records": point["records"], "added_bytes": point["added_bytes"]}
+    return explained(_RESOURCE, sentence, seen)
+
+
+def create(session: Session, arguments: CreateArguments, dry: bool) -> Outcomes | RunningAction:
+    return {} if dry else _events(session, arguments)
+
+
+ACTIONS: Final = {"create": create}

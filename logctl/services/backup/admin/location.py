@@ -1,0 +1,37 @@
+"""Finds the store that a command or its context names."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple, TypedDict
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.tier.store_access import open_named_store
+from logctl.common.errors import UsageError
+from logctl.services.backup.model.store import BackupStore
+from logctl.tier.location import url_of
+
+
+class StoreLocation(TypedDict):
+    """A store in the arguments of a step. `settings` name only the sources of secrets."""
+
+    url: str
+    settings: dict[str, str]
+
+
+class StoreOptions(NamedTuple):
+    url: str | None = None
+    settings: Mapping[str, str] | None = None
+
+    def locate(self, session: Session) -> StoreLocation:
+        """Return the given store, or else the context's. Raises UsageError."""
+        url, context = self.url, session.connection_settings.context
+        if url is None:
+            if context is None or not context.backup_store:
+                raise UsageError("no backup store was named", "add --store with a folder or s3://BUCKET/PREFIX")
+            url = context.backup_store
+        return StoreLocation(url=url_of(url), settings=dict(self.settings or {}))
+
+
+def open_backups(location: StoreLocation) -> BackupStore:
+    return BackupStore(open_named_store(location["url"], location["settings"], "--store"))

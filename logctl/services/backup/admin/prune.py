@@ -1,0 +1,132 @@
+"""Removes points, and then the objects that no remaining point needs. `model/store.py` explains the order."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple, TypedDict
+
+from logctl.admin.changes.events import Outcomes, explained
+from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, SnapshotRequest
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import size_text
+from logctl.admin.wording import counted, listed
+from logctl.client.deadline import now_ms
+from logctl.common.errors import NotFound, OperationFailed, StalePlan, UsageError
+from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
+from logctl.services.backup.model.points import Point, extents_of, point_time_ms
+from logctl.services.backup.model.selection import indispensable
+from logctl.services.backup.model.store import BackupDamaged, BackupStore, index_key, point_key, run_of
+from logctl.tier.store import StoredObject
+
+_ABANDONED_MS: Final = 24 * 3_600_000
+"""A run without a point counts as ended when it has written nothing for this long."""
+_RESOURCE: Final = Resource("backup-store", "points")
+_DAMAGE_HINT: Final = "make a sound point with `logctl backup create --full`, and remove damaged points with --point ID"
+
+
+class PruneArguments(TypedDict):
+    store: StoreLocation
+    points: list[str]
+    last_copies: list[str]  # the topics that no remaining point has
+
+
+class PruneRequest(NamedTuple):
+    store: StoreOptions
+    age_ms: float | None
+    points: Sequence[str]
+
+    def check(self) -> None:
+        if self.age_ms is None and not self.points:
+            raise UsageError("no points were selected", "add --older-than DURATION or --point ID")
+
+    def resolve(self, session: Session) -> ReadyPlan:
+        location = self.store.locate(session)
+        store = open_backups(location)
+        points, damaged = store.points()
+        ids, removed = {*damaged, *(point["id"] for point in points)}, set(self.points)
+        if unknown := sorted(removed - ids):
+            raise NotFound(f"{store.url} has no point {listed(unknown)}", "`logctl backup list` shows the points")
+        try:
+            if self.age_ms is not None:
+                kept = indispensable([point for point in points if point["id"] not in removed])
+                _require_objects(store, kept)
+                removed |= {point_id for point_id in ids - kept if now_ms() - point_time_ms(point_id) > self.age_ms}
+            unneeded = _unneeded(store, _runs_used_by(store, removed), removed)
+        except BackupDamaged as damage:
+            raise OperationFailed(f"cannot prune, because {damage.message}", _DAMAGE_HINT) from None
+        session.deadline.renew()
+        wants = SnapshotRequest(resources=(_RESOURCE,))
+        plan = Plan(f"prune the backups in {store.url}", cluster_id=session.expected_cluster_id, wants=wants)
+        if not unneeded:
+            return ReadyPlan(plan._replace(notes=(f"{store.url} has nothing to prune",)))
+        lost, size = _last_copies(points, removed), size_text(sum(entry.size_bytes for entry in unneeded))
+        sentence = f"remove {len(removed):,} of {counted(len(ids), 'point')}, and {size} that no other point needs"
+        arguments = PruneArguments(store=location, points=sorted(removed), last_copies=lost)
+        return ReadyPlan(
+            plan._replace(
+                changes=(Change(_RESOURCE, None, {BY_STEP: True}),),
+                steps=(Step("backup-store.prune", sentence, arguments, Risk.DESTRUCTIVE),),
+                warnings=(f"the last backup of these topics is removed: {listed(lost, 20)}",) if lost else (),
+            )
+        )
+
+
+def _require_objects(store: BackupStore, point_ids: Iterable[str]) -> None:
+    for point_id in point_ids:
+        for damage in store.absent(extents_of(store.index(point_id)["topics"].values())).values():
+            raise damage
+
+
+def _last_copies(points: Sequence[Point], removed: Collection[str]) -> list[str]:
+    kept = {topic for point in points if point["id"] not in removed for topic in point["topics"].items()}
+    return sorted({topic[0] for point in points for topic in point["topics"].items() if topic not in kept})
+
+
+def _keys_of(store: BackupStore, point_id: str) -> set[str]:
+    extents = extents_of(store.index(point_id)["topics"].values())
+    return {point_key(point_id), index_key(point_id), *(extent["object"] for extent in extents)}
+
+
+def _runs_used_by(store: BackupStore, point_ids: Collection[str]) -> set[str]:
+    runs = set(point_ids)
+    for point_id in point_ids:
+        with suppress(BackupDamaged):
+            runs.update(map(run_of, _keys_of(store, point_id)))
+    return runs
+
+
+def _unneeded(store: BackupStore, ended_runs: set[str], removed: Collection[str]) -> list[StoredObject]:
+    """Return the objects that neither a remaining point nor a running backup needs. Raises BackupDamaged if the needs
+    of a remaining point are unknown."""
+    objects = store.listing("points", "indexes", "data")
+    running = {run_of(entry.key) for entry in objects if now_ms() - entry.modified_ms < _ABANDONED_MS} - ended_runs
+    needed = {key for point_id in store.point_ids().difference(removed) for key in _keys_of(store, point_id)}
+    return [entry for entry in objects if entry.key not in needed and run_of(entry.key) not in running]
+
+
+def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    """Report no state: only the step has the credentials of the store."""
+    return ObservedStates({}, {})
+
+
+def prune(session: Session, arguments: PruneArguments, dry: bool) -> Outcomes:
+    store, removed = open_backups(arguments["store"]), set(arguments["points"])
+    if dry:
+        return {}
+    if not set(_last_copies(store.points().points, removed)) <= set(arguments["last_copies"]):
+        raise StalePlan("other points have been removed since the preview", "repeat the command")
+    ended_runs = _runs_used_by(store, removed)
+    store.objects.delete([point_key(point_id) for point_id in removed & store.point_ids()])
+    unneeded = _unneeded(store, ended_runs, ())
+    store.objects.delete([entry.key for entry in unneeded])
+    if left := sorted(removed & store.point_ids()):
+        raise OperationFailed(f"{store.url} still has the points {listed(left)}", "check the store's write protection")
+    session.deadline.renew()
+    size_bytes = sum(entry.size_bytes for entry in unneeded)
+    sentence = f"removed {counted(len(removed), 'point')} and {size_text(size_bytes)} from {store.url}"
+    return explained(_RESOURCE, sentence, {"removed_points": len(removed), "removed_bytes": size_bytes})
+
+
+ACTIONS: Final = {"prune": prune}

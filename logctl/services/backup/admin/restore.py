@@ -1,0 +1,173 @@
+"""Plans `backup restore`: chooses the points and topics, and joins the plans of schemas, topics, quotas and ACLs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from hashlib import sha256
+from typing import Final, NamedTuple
+
+from logctl.admin.access.acl_rules import Rule
+from logctl.admin.access.acls import Grant
+from logctl.admin.access.quotas import ImportQuotas, Quota, subject_from
+from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
+from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
+from logctl.admin.changes.snapshot import observe
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import time_reading
+from logctl.admin.topics.changes import CombinedOperation, CreateTopic
+from logctl.admin.wording import counted, listed
+from logctl.client.positions import parse_time_ms
+from logctl.common.errors import NotFound, OperationFailed, UsageError
+from logctl.common.patterns import matching, require_matches
+from logctl.services.backup.admin.location import StoreOptions, open_backups
+from logctl.services.backup.admin.restore_run import RESTORE
+from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
+from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
+from logctl.services.backup.model.selection import TopicSource, around, source_of
+from logctl.services.backup.model.store import BackupStore
+
+_LIST_HINT: Final = "`logctl backup list -o wide` shows the points and their topics"
+
+
+class RestoreRequest(NamedTuple):
+    store: StoreOptions
+    topics: Sequence[str]
+    until: str | None
+    point: str | None
+    options: TopicOptions
+    schemas: bool
+    acls: bool
+    quotas: bool
+
+    def check(self) -> None:
+        """Check the arguments without a request to the cluster. Raises UsageError."""
+        name = self.options.name
+        CreateTopic("restored" if name is None else name, None, self.options.replication_factor).check()
+        self._until_ms()
+
+    def interrupted(self, session: Session) -> JournalledPlan | None:
+        """Return the unfinished plan of the same command. A new plan could choose a newer point, or a later time."""
+        digest = self._digest(session)
+        for record in reversed(read_history(Journal()).records):
+            if any(
+                step["action"] == RESTORE and step["arguments"]["request"] == digest
+                for step in record.document["steps"]
+            ):
+                return record if record.state in (INTERRUPTED, UNKNOWN) else None
+        return None
+
+    def resolve(self, session: Session) -> Operation:
+        location, until_ms, digest = self.store.locate(session), self._until_ms(), self._digest(session)
+        store = open_backups(location)
+        warnings = store.lost_point_warnings()
+        points = self._points(store, warnings)
+        sources = [source_of(points, name, until_ms) for name in self._names(points, until_ms, warnings)]
+        if until_ms is not None:
+            session.front_end.note(time_reading(until_ms))
+        plans = []
+        for source in sorted(sources, key=lambda source: source["base"]):
+            planner, name = TopicPlanner(session, store, source, self.options), source["topic"]
+            if planner.saved["service"] and name not in self.topics:
+                warnings.append(f"topic {name} is restored only with --topic {name}: {planner.saved['service']}")
+            else:
+                plans.append(planner.plan(location, digest))
+                warnings += _source_warnings(points, source)
+        title = plans[0].title if len(plans) == 1 else f"restore {counted(len(plans), 'topic')}"
+        schemas = self._schemas(session, store, points, max(entry["following"] or entry["base"] for entry in sources))
+        # A step is left out after a failure of a resource that it is about, so no record comes without its schema.
+        needed = tuple(change.resource for change in schemas.changes[:1])
+        plans = [
+            plan._replace(steps=tuple(step._replace(about=step.about + needed) for step in plan.steps))
+            for plan in plans
+        ]
+        ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
+        operations = (*ready, *self._access(store, points, until_ms))
+        session.deadline.renew()
+        return CombinedOperation(title, operations)
+
+    def _until_ms(self) -> int | None:
+        return None if self.until is None else parse_time_ms(self.until, expects_past=True)
+
+    def _digest(self, session: Session) -> str:
+        cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
+        return sha256(repr((cluster_id, self.store.locate(session), self[1:])).encode()).hexdigest()[:16]
+
+    def _points(self, store: BackupStore, warnings: list[str]) -> list[Point]:
+        """Return the points of one cluster that the restore may use, oldest first."""
+        points, damaged = store.points()
+        for point_id, damage in damaged.items():
+            if self.point in (None, point_id):
+                raise OperationFailed(damage.message, f"name a sound point with --point ID; {_LIST_HINT}")
+            warnings.append(damage.message)
+        if self.point is not None:
+            cluster_id = next((point["cluster_id"] for point in points if point["id"] == self.point), None)
+            points = [point for point in points if point["cluster_id"] == cluster_id and point["id"] <= self.point]
+        if not points:
+            raise NotFound(f"{store.url} has no point {self.point or 'to restore'}", _LIST_HINT)
+        newest = {point["cluster_id"]: point["id"] for point in points}
+        if len(newest) > 1:
+            choices = ", or ".join(f"--point {point_id} for cluster {name}" for name, point_id in newest.items())
+            raise UsageError(f"{store.url} has backups of {len(newest)} clusters", f"add {choices}")
+        return points
+
+    def _names(self, points: Sequence[Point], until_ms: int | None, warnings: list[str]) -> list[str]:
+        saved = {name for point in points for name in point["topics"]}
+        existing = {name for point in around(points, until_ms) if point for name in point["cluster_topics"]}
+        if self.topics:
+            warnings += require_matches(self.topics, saved, "saved topic", "--topic", _LIST_HINT)
+        elif absent := sorted(saved - existing):
+            warnings.append(f"restored only with --topic, because they did not exist at the time: {listed(absent, 10)}")
+        if unsaved := matching(sorted(existing - saved), self.topics or ["*"]):
+            warnings.append(f"these topics of the cluster are in no point: {listed(unsaved, 10)}")
+        names = sorted(matching(saved, self.topics) if self.topics else saved & existing)
+        if not names:
+            raise NotFound("the point has no topic to restore", f"add --topic, --until or --point; {_LIST_HINT}")
+        if self.options.name is not None and len(names) > 1:
+            raise UsageError(f"--as needs one topic, but {len(names)} are selected", "name the topic with --topic")
+        return names
+
+    def _schemas(self, session: Session, store: BackupStore, points: Sequence[Point], last_used: str) -> Plan:
+        """Plan the import of the first schemas that were saved with or after the records, or else of the last ones."""
+        before, after = around([point for point in points if "schemas" in point["parts"]], point_time_ms(last_used) - 1)
+        if (
+            not self.schemas
+            or (point := after or before) is None
+            or not store.index(point["id"])["schemas"]["subjects"]
+        ):
+            return Plan("no schemas")
+        from logctl.services.backup.admin.schemas import schema_import
+
+        session.deadline.renew()
+        operation = schema_import(session, store.index(point["id"])["schemas"])
+        plan = operation.plan(observe(session, operation.wants()))
+        return plan if plan.steps else plan._replace(notes=())
+
+    def _access(self, store: BackupStore, points: Sequence[Point], until_ms: int | None) -> Iterator[Operation]:
+        """Yield the changes of quotas and ACLs. They come last, because they could slow or lock out the restore."""
+
+        def index_with(part: str) -> PointIndex:
+            before, after = around([point for point in points if part in point["parts"]], until_ms)
+            if (point := before or after) is None:
+                raise NotFound(f"--{part}: no point has saved any", f"leave out --{part}")
+            return store.index(point["id"])
+
+        if self.quotas and (quotas := index_with("quotas")["quotas"]):
+            yield ImportQuotas(tuple(Quota(subject_from(quota["entity"]), quota["limits"]) for quota in quotas))
+        if self.acls and (acls := index_with("acls")["acls"]):
+            yield Grant(tuple(Rule(**acl) for acl in acls))
+
+
+def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[str]:
+    name, used = source["topic"], [point for point in points if point["id"] in (source["base"], source["following"])]
+    for point in used:
+        if problems := point["failures"] + point["warnings"]:
+            yield f"when point {point['id']} was made: {listed(problems, 5)}"
+    if source["until_ms"] is not None and not source["following"]:
+        yield f"records after point {source['base']} are in no backup of its topics, so the restore ends there"
+    if not source["base"]:
+        yield f"point {source['following']} is later than --until, and lacks what was compacted or deleted in between"
+    last_points = {point["topics"][name]: point["id"] for point in points if name in point["topics"]}
+    for topic_id, point_id in last_points.items():
+        if topic_id != used[0]["topics"][name]:
+            yield f"the store also has another topic that was named {name}; restore that topic with --point {point_id}"

@@ -1,0 +1,157 @@
+"""Reads what a point holds besides records: topics, groups, end offsets, ACLs, quotas and schemas."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Final
+
+from logctl.admin.access.acl_rules import Filter
+from logctl.admin.access.acls import list_rules
+from logctl.admin.access.quotas import list_quotas
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
+from logctl.admin.contexts.services import find_service
+from logctl.admin.contexts.session import Session
+from logctl.admin.topics.service_topics import service_topics
+from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
+from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
+from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import Backoff
+from logctl.client.link import NotOffered
+from logctl.client.positions import Range, TopicPartition, ranges
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.patterns import is_pattern, matches
+from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
+from logctl.services.mirror.model.group_offsets import listed_groups
+from logctl.services.mirror.model.share_groups import read_share_positions, share_names
+from logctl.services.registry.plugin import REGISTRY
+from logctl.wire.primitives import uuid_text
+
+_EFFECTIVE: Final = ("cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms")
+
+
+class BackupSource:
+    """The selected topics of a cluster. `failures` make the point incomplete, `warnings` name records that it lacks,
+    and `left_out` names what this cluster or user does not offer."""
+
+    def __init__(self, session: Session, patterns: Sequence[str]) -> None:
+        self._session, self._cluster, self._deadline = session, session.cluster, session.deadline
+        self.topics: dict[str, SavedTopic] = {}
+        self.failures: list[str] = []
+        self.warnings: list[str] = []
+        self.left_out: list[str] = []
+        self.lacks_groups = False
+        self._deadline.renew()
+        snapshot = observe(session, SnapshotRequest(None))
+        self.cluster_id = snapshot.cluster_id or ""
+        self.names = sorted(
+            {*snapshot.failures, *(name for name, topic in snapshot.topics.items() if not topic.internal)}
+        )
+        chosen = [name for name in self.names if not patterns or matches(name, patterns)]
+        for name in (name for name in patterns if not is_pattern(name) and name not in chosen):
+            self.give_up(name, "the topic does not exist, is internal, or is hidden from this user")
+        settings = topic_settings(self._cluster, chosen, self._deadline)
+        for name in chosen:
+            described = snapshot.failures.get(name) or settings.get(name)
+            if isinstance(described, TopicSettings):
+                self._add(snapshot.topics[name], described)
+            else:
+                self.give_up(name, described.message if described else "the topic was deleted meanwhile")
+        for name, service in service_topics(self._cluster, self.topics, self._deadline).items():
+            self.topics[name]["service"] = service.reason
+
+    def _add(self, topic: Topic, settings: TopicSettings) -> None:
+        if any(partition.leader is None for partition in topic.partitions):
+            self.give_up(topic.name, "a partition has no leader")
+            return
+        values = settings.values
+        self.topics[topic.name] = SavedTopic(
+            id=topic.id_text,
+            replication_factor=topic.replication_factor,
+            configs={name: values[name] for name in values if name in settings.overrides and name not in OF_A_MOVE},
+            effective={name: values[name] for name in _EFFECTIVE if name in values},
+            service="",
+            partitions=[SavedPartition(history="", end_offset=0, last_crc=-1, extents=[]) for _ in topic.partitions],
+            groups={},
+        )
+
+    def give_up(self, topic: str, reason: str) -> None:
+        """Leave a topic out of the point, so that a restore takes the topic from its last sound point."""
+        self.topics.pop(topic, None)
+        self.failures.append(f"topic {topic} is not saved: {reason}")
+
+    def read_groups(self) -> None:
+        """Add the groups' offsets to the topics. Call this before `read_ranges`: the point then has what a group wrote
+        before its commit."""
+        cluster, deadline, coordinators = self._cluster, self._deadline, Coordinators(self._cluster)
+        failures: Failures = {}
+        deadline.renew()
+        groups = listed_groups(cluster, lambda name: True, failures, deadline, coordinators)
+        shares = share_names(groups.values())
+        offsets = fetch_offsets(cluster, sorted(groups.keys() - shares), failures, deadline, coordinators)
+        for group, positions in read_share_positions(coordinators, shares, failures, deadline).items():
+            offsets[group] = {place: OffsetAndMetadata(position.offset) for place, position in positions.items()}
+        for group, committed in offsets.items():
+            for (name, number), (offset, metadata) in sorted(committed.items()):
+                if name in self.topics and offset >= 0 and number < len(self.topics[name]["partitions"]):
+                    saved = self.topics[name]["groups"].setdefault(
+                        group, SavedGroup(type=groups[group].kind, offsets=[])
+                    )
+                    saved["offsets"].append((number, offset, metadata))
+        self.lacks_groups = bool(failures)
+        self.failures += [f"the offsets of {name} are not saved: {error.message}" for name, error in failures.items()]
+
+    def read_ranges(self, patience_s: float) -> tuple[dict[TopicPartition, Range], list[str]]:
+        """Return the committed range of each partition, after a wait for the transactions that are open now, and a
+        sentence for each partition that such a transaction still holds back."""
+        cluster, deadline = self._cluster, self._deadline
+        deadline.renew()
+        described = cluster.refresh(deadline, list(self.topics)).topics
+        ids = {topic.name: uuid_text(topic.topic_id) for topic in described if not topic.error_code}
+        for name in [name for name, topic in self.topics.items() if ids.get(name) != topic["id"]]:
+            self.give_up(name, "the topic was deleted meanwhile")
+        places = [(name, number) for name, topic in self.topics.items() for number in range(len(topic["partitions"]))]
+        written = ranges(cluster, places, False, deadline)
+        patience, backoff = deadline.at_most(patience_s), Backoff()
+        while True:
+            deadline.renew()
+            stable = ranges(cluster, places, True, deadline)
+            held_back = [
+                f"an open transaction holds back {name}:{number}: the records from offset {end} on are not saved"
+                for (name, number), (_, end) in stable.items()
+                if end < written[name, number].end
+            ]
+            if not held_back or patience.expired:
+                return stable, held_back
+            backoff.pause(patience)
+
+    def add_parts(self, index: PointIndex, *, with_schemas: bool) -> None:
+        """Add ACLs, quotas and schemas. Call this after `read_ranges`, so that each record's schema is included."""
+        with self._optional("ACLs"):
+            index["acls"] = [rule._asdict() for rule in list_rules(self._cluster, Filter(), self._deadline)]
+        with self._optional("quotas"):
+            quotas = list_quotas(self._cluster, self._deadline)
+            index["quotas"] = [{"entity": subject.entity(), "limits": limits} for subject, limits in quotas]
+        try:
+            if with_schemas and find_service(self._session, REGISTRY) is not None:
+                from logctl.services.backup.admin.schemas import saved_schemas
+
+                self._deadline.renew()
+                index["schemas"] = saved_schemas(self._session, self.warnings.append)
+            else:
+                self.left_out.append("schemas (no registry is known)" if with_schemas else "schemas")
+        except LogctlError as error:
+            self.failures.append(f"schemas are not saved: {error.message}")
+
+    @contextmanager
+    def _optional(self, part: str) -> Iterator[None]:
+        self._deadline.renew()
+        try:
+            yield
+        except AccessDenied:
+            self.left_out.append(f"{part} (this user may not read them)")
+        except LogctlError as error:
+            if isinstance(error, NotOffered) or error.kafka_name == "SECURITY_DISABLED":
+                self.left_out.append(f"{part} (the cluster offers none)")
+            else:
+                self.failures.append(f"{part} are not saved: {error.message}")

@@ -1,0 +1,1 @@
+"""The stored format of backups, and the choice of points and records."""

@@ -1,0 +1,75 @@
+"""Chooses the points that a restore reads, and the points that a prune must keep."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple, TypedDict
+
+from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, extents_from, point_time_ms
+
+
+class TopicSource(TypedDict):
+    """A restore takes all records of the point `base`. It adds those of the point `following`, up to the first record
+    of each partition that is later than `until_ms`. Either id may be ''."""
+
+    topic: str
+    base: str
+    following: str
+    until_ms: int | None
+
+
+class SelectedTopic(NamedTuple):
+    """`cut_from`: by partition, the offset from which `until_ms` applies; 0 where none is given."""
+
+    saved: SavedTopic
+    until_ms: int | None
+    cut_from: dict[int, int]
+    warnings: list[str]
+
+
+def around(points: Sequence[Point], until_ms: int | None) -> tuple[Point | None, Point | None]:
+    """Return the last point up to a time, and the first point after that time."""
+    count = sum(until_ms is None or point_time_ms(point["id"]) <= until_ms for point in points)
+    return points[count - 1] if count else None, points[count] if count < len(points) else None
+
+
+def source_of(points: Sequence[Point], topic: str, until_ms: int | None) -> TopicSource:
+    """Return the source of a topic that is in at least one of a cluster's points."""
+    base, following = around([point for point in points if topic in point["topics"]], until_ms)
+    if base and following and base["topics"][topic] != following["topics"][topic]:
+        following = None
+    return TopicSource(
+        topic=topic, base=base["id"] if base else "", following=following["id"] if following else "", until_ms=until_ms
+    )
+
+
+def select_topic(source: TopicSource, index_of: Callable[[str], PointIndex]) -> SelectedTopic:
+    """Join the points of a source. The earlier point has precedence, because the later one may show the accident."""
+    name, until_ms = source["topic"], source["until_ms"]
+    base = index_of(source["base"] or source["following"])["topics"][name]
+    if not (source["base"] and source["following"]):
+        return SelectedTopic(base, None if source["base"] else until_ms, {}, [])
+    following = index_of(source["following"])["topics"][name]
+    partitions, warnings = [*base["partitions"], *following["partitions"][len(base["partitions"]) :]], []
+    for number, (earlier, later) in enumerate(zip(base["partitions"], following["partitions"], strict=False)):
+        if earlier["history"] == later["history"]:
+            added = extents_from(later["extents"], earlier["end_offset"])
+            partitions[number] = {**later, "extents": earlier["extents"] + added}
+        else:
+            warnings.append(f"{name}:{number} ends at point {source['base']}, after which its log was replaced")
+    joined: SavedTopic = {**base, "partitions": partitions, "groups": following["groups"] | base["groups"]}
+    cut_from = {number: partition["end_offset"] for number, partition in enumerate(base["partitions"])}
+    return SelectedTopic(joined, until_ms, cut_from, warnings)
+
+
+def indispensable(points: Sequence[Point]) -> set[str]:
+    """Return the points that no age removes. For each cluster, these are the newest complete point that has records,
+    and the newest point of each part and of each topic that still exists."""
+    existing = {point["cluster_id"]: set(point["cluster_topics"]) for point in points}
+    newest = {}
+    for point in points:
+        roles = [f"topic {name}" for name in existing[point["cluster_id"]].intersection(point["topics"])]
+        if point["records"] and not (point["failures"] or point["deletion"]):
+            roles.append("complete")
+        newest.update({(point["cluster_id"], role): point["id"] for role in (*roles, *point["parts"])})
+    return set(newest.values())

@@ -1,0 +1,297 @@
+"""Backups against one node: points in time, damage, kills, pruning, schemas, rules, and the undo of deletions."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import os
+from contextlib import closing
+
+import pytest
+from confluent_kafka import Consumer
+from support.clients.backups import commit, read_topic, run_killed
+from support.clients.transactional import Logctl
+from support.clusters.registry import avro_record, running_registry
+from support.fixtures.cli import lines, run_in_process
+
+from logctl import api
+from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.routing import Cluster
+from logctl.client.span_reader import SpanReader
+from logctl.services.backup.model.store import BackupStore
+
+
+class Site:
+    """A topic with the records a, b and c, in a context with a store and a rules file."""
+
+    def __init__(self, bootstrap, topic, folder):
+        self.bootstrap, self.topic, self.copy = bootstrap, topic, f"{topic}-copy"
+        self.store, self.rules = folder / "store", folder / "rules.yaml"
+        self.store.mkdir()
+        self.rules.write_text("protected: [{topics: [other], message: Ask.}]")
+        self.run(f"context add site -b {bootstrap} --backup-store {self.store} --rules {self.rules} --use")
+        self.produce("abc")
+
+    def run(self, line, code=0, **more):
+        done = run_in_process(*line.split(), **more)
+        assert done.code == code, done
+        return done.out if "-o json" in line else done.out + done.err
+
+    def produce(self, values, options=""):
+        return self.run(f"record produce {self.topic} {options}", stdin=lines(values))
+
+    def save(self, options="", code=0):
+        return self.run(f"backup create --topic {self.topic} {options}", code)
+
+    def restore(self, options="", code=0):
+        return self.run(f"backup restore --topic {self.topic} --as {self.copy} {options}", code)
+
+    def points(self):
+        return json.loads(self.run("backup list -o json"))["points"]
+
+    def values(self, topic=None, group=None):
+        return b"".join(record[1] for record in read_topic(self.bootstrap, topic or self.copy, group)[0]).decode()
+
+    def unsaved(self, line):
+        self.run(f"{line} -y", env={"LOGCTL_BACKUP": "off"})
+
+    def objects(self, folder):
+        return sorted(path for path in (self.store / folder).rglob("*") if path.is_file())
+
+
+@pytest.fixture
+def site(bootstrap, topic, tmp_path, monkeypatch):
+    for kind in ("config", "state"):
+        monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
+    return Site(bootstrap, topic, tmp_path)
+
+
+def test_a_run_without_new_records_fetches_none(site, monkeypatch):
+    site.save()
+    monkeypatch.delattr(SpanReader, "_turn")
+    site.save()
+    assert [(point["records"], point["added_bytes"] > 0) for point in site.points()] == [(3, True), (3, False)]
+    assert "last complete point" in site.run("backup verify --max-age 1ms", 1)
+
+
+def test_until_is_a_prefix_that_survives_a_later_trim(site):
+    site.save()
+    until_ms = now_ms()
+    times = {"d": until_ms, "e": until_ms + 1, "f": until_ms - 1}
+    site.produce([json.dumps({"value": value, "timestamp": at}) for value, at in times.items()], "--json")
+    commit(site.bootstrap, site.topic, site.topic, 6)
+    site.unsaved(f"topic trim {site.topic} --before-offset 2")
+    site.save()
+    site.restore(f"--until @{until_ms}")
+    site.run(f"record produce {site.copy}", stdin="x")
+    assert (site.values(), site.values(group=site.topic)) == ("abcdx", "x")
+    site.copy += "-latest"
+    site.restore()
+    assert site.values() == "cdef"
+
+
+def test_a_gap_is_named_and_a_new_topic_is_another_history(site):
+    site.save()
+    site.produce("def")
+    site.unsaved(f"topic trim {site.topic} --before-offset 5")
+    assert "offsets 3 to 4" in site.save()
+    site.unsaved(f"topic delete {site.topic}")
+    site.run(f"topic create {site.topic}")
+    site.produce("tuvwxyz")
+    site.save()
+    assert f"--point {site.points()[1]['name']}" in site.restore()
+    assert site.values() == "tuvwxyz"
+
+
+def test_a_log_with_another_last_batch_is_saved_anew(site):
+    site.save()
+    [path] = site.objects("indexes")
+    index = json.loads(gzip.decompress(path.read_bytes()))
+    index["topics"][site.topic]["partitions"][0]["last_crc"] ^= 1
+    path.write_bytes(gzip.compress(json.dumps(index).encode()))
+    site.produce("d")
+    assert "truncated or replaced" in site.save()
+
+
+def test_a_compacted_topic_is_fetched_anew_when_a_tombstone_may_have_expired(site):
+    settings = "cleanup.policy=compact delete.retention.ms=1 message.timestamp.type=LogAppendTime"
+    site.run(f"config set --topic {site.topic} {settings} -y")
+    site.save()
+    site.produce("d", "--key k")
+    site.save()
+    assert all(point["added_bytes"] == point["size_bytes"] for point in site.points())
+    site.restore()
+    assert read_topic(site.bootstrap, site.copy) == read_topic(site.bootstrap, site.topic)
+    [described] = json.loads(site.run(f"topic describe {site.copy} -o json"))["topics"]
+    assert described["configs"] == dict(setting.split("=") for setting in settings.split())
+
+
+@pytest.mark.parametrize("folder", ["data", "indexes", "points"])
+@pytest.mark.parametrize("harm", ["changed", "missing"])
+def test_a_damaged_object_is_named(site, folder, harm):
+    site.save()
+    site.produce("d")
+    site.save()
+    path = site.objects(folder)[0 if folder == "data" else -1]
+    data = bytearray(path.read_bytes())
+    data[-6] ^= 1
+    path.write_bytes(data) if harm == "changed" else path.unlink()
+    code = int((folder, harm) != ("points", "missing"))  # which a killed run leaves too
+    assert path.name in site.run("backup verify", code)
+    assert path.name in site.restore(code=code)
+    if folder == "data":
+        assert path.name in site.restore("--skip-damaged", 4)
+        assert site.values() == "d"
+        site.run(f"topic delete {site.topic} -y")
+        site.run("audit undo last -y")
+        assert site.values(site.topic) == "abcd"
+
+
+def test_a_newer_format_is_refused(site):
+    site.save()
+    site.objects("points")[0].write_bytes(gzip.compress(b'{"logctl_backup": 2}'))
+    assert "format version 2" in site.run("backup prune --older-than 1ms -y", 1)
+
+
+def test_both_directions_survive_a_kill(site):
+    site.save()
+    for letter in "defghijklm":
+        site.produce(letter * 20)
+    commit(site.bootstrap, site.topic, site.topic, 200)
+    run_killed(None, "logctl.tier.folder_store:FolderStore.put", 1, "backup", "create", "--topic", site.topic)
+    assert "verified 1 point" in site.run("backup verify")
+    site.save()
+    wanted = site.values(site.topic)
+    restore = "backup", "restore", "--topic", site.topic, "--as", site.copy
+    run_killed(None, "logctl.admin.restoring.writer:PartitionAppender.append", 8, *restore)
+    assert 0 < len(site.values()) < len(wanted)
+    site.produce("z")
+    site.save()
+    site.restore()
+    assert (site.values(), site.values(group=site.topic)) == (wanted, "mmm")
+
+
+def test_a_restore_never_writes_among_other_records(site):
+    site.save()
+    site.run(f"backup restore --topic {site.topic}", 5)
+    site.restore()
+    assert "already restored" in site.restore()
+    site.produce("d")
+    site.save()
+    site.restore(code=5)
+    assert site.values() == "abc"
+
+
+def test_prune_spares_needed_and_foreign_objects_and_a_running_backup(site):
+    site.save()
+    site.save("--full")
+    site.save()
+    first, needed = site.objects("data")
+    names = "notes.txt", "20200101T000000.000Z-00000000-0.log", "20200101T000000.000Z-11111111-0.log"
+    foreign, abandoned, running = (first.with_name(name) for name in names)
+    for path in (foreign, abandoned, running):
+        path.write_text("x")
+    for path in (foreign, abandoned, needed):
+        os.utime(path, (0, 0))
+    site.run(f"backup prune --older-than 1ms -y --store {site.store}")
+    assert set(site.objects("data")) == {needed, foreign, running}
+    assert "verified 1 point" in site.run("backup verify")
+
+
+def test_a_run_whose_base_is_pruned_meanwhile_leaves_no_point(site, monkeypatch):
+    site.save()
+    [base], put = site.objects("points"), BackupStore._put
+    monkeypatch.setattr(BackupStore, "_put", lambda *arguments: (base.unlink(missing_ok=True), put(*arguments)))
+    assert "pruned meanwhile" in site.save(code=1)
+    assert site.points() == []
+
+
+def test_a_point_without_a_named_topic_is_incomplete(site):
+    assert "topic absent is not saved" in site.save("--topic absent", 4)
+    assert "no complete point" in site.run("backup verify --max-age 1h", 1)
+
+
+def test_schema_ids_keep_their_meaning(site):
+    with running_registry() as source, running_registry() as empty, running_registry() as other:
+        schema_id = source.register("orders-value", avro_record("id"))
+        assert other.register("other-value", avro_record("other")) == schema_id
+        site.save(f"--registry {source.url}")
+        assert "--no-schemas" in site.restore(code=2)
+        assert "conflict" in site.restore(f"--registry {other.url}", 1)
+        site.restore(f"--registry {empty.url}")
+        assert empty.get(f"/schemas/ids/{schema_id}") == source.get(f"/schemas/ids/{schema_id}")
+    assert site.values() == "abc"
+
+
+def test_old_records_do_not_expire_and_rules_bind_the_result(site):
+    assert "older than the retention" in site.produce("d", "--timestamp 1000")
+    commit(site.bootstrap, site.topic, site.topic, 1)
+    site.save()
+    site.rules.write_text(f"""
+protected: [{{groups: [{site.topic}], topics: ['{site.topic}*'], message: Ask.}}]
+topics: [{{require: "topic.retention_ms <= to_ms('30d')", message: Too long.}}]""")
+    assert "Too long." in site.restore("--no-groups", 5)
+    assert f"group {site.topic} is protected" in site.restore("--config retention.ms=1d", 5)
+    assert "at once" in site.restore("--no-groups --config retention.ms=1d --dry-run")
+    site.run(f"backup prune --point {site.points()[0]['name']} -y", 5)
+    site.restore("--override-rules accident")
+    assert "retention.ms=-1" in site.run(f"topic describe {site.copy}")
+
+
+def test_a_deletion_is_saved_first_and_can_be_undone(site):
+    commit(site.bootstrap, site.topic, site.topic, 2)
+    assert " B) in file:" in site.run(f"topic delete {site.topic} --dry-run")
+    (site.store / "data").write_text("no folder")
+    assert "LOGCTL_BACKUP=off" in site.run(f"topic delete {site.topic} -y", 1)
+    (site.store / "data").unlink()
+    site.run(f"topic trim {site.topic} --before-offset 1 -y")
+    site.run(f"topic delete {site.topic} -y")
+    site.run("audit undo last -y")
+    assert (site.values(site.topic), site.values(site.topic, site.topic)) == ("bc", "c")
+    site.restore(f"--point {site.points()[0]['name']}")
+    assert site.values() == "abc"
+
+
+def test_an_open_transaction_is_named_and_stops_a_deletion(site):
+    with closing(Logctl.producer(site.bootstrap, site.topic, 600_000)) as producer:
+        producer.init()
+        producer.begin()
+        producer.send(site.topic, 0, "x")
+        assert "from offset 3 on are not saved" in site.save()
+        assert "open transaction" in site.run(f"topic delete {site.topic} -y --timeout 3s", 1)
+        producer.commit()
+    site.run(f"topic delete {site.topic} -y")
+    site.restore()
+    assert site.values() == "abcx"
+
+
+def test_a_share_group_continues_and_a_group_with_members_is_refused(site):
+    share = f"{site.topic}-workers"
+    site.unsaved(f"topic trim {site.topic} --before-offset 1")
+    with Client(parse_addresses(site.bootstrap)) as client:
+        starts = {share: {(site.topic, 0): OffsetAndMetadata(2)}}
+        commit_offsets(Cluster(client), starts, {}, Deadline(60), shares={share})
+    commit(site.bootstrap, site.topic, site.topic, 1)
+    site.save()
+    with closing(Consumer({"bootstrap.servers": site.bootstrap, "group.id": site.topic})) as member:
+        member.subscribe([site.topic])
+        assert member.poll(60).value() == b"b"
+        assert "while consumers are running" in site.restore(code=5)
+    assert "2 groups" in site.restore()
+    assert site.run(f"record consume {site.copy} --share-group {share} -n 1 --follow").startswith("c\n")
+
+
+def test_python_and_playbooks_have_the_commands_and_a_rollback_restores_a_deletion(site, tmp_path):
+    with api.connect(context="site") as admin:
+        admin.backup.create(topic=[site.topic]).apply()
+    steps = [
+        {"check": "backup_points[0].records == 3", "otherwise": "there is no backup"},
+        {"change": "backup restore", "with": {"topics": [site.topic], "name": site.copy}},
+    ]
+    for listed in (steps, [{"change": "topic delete", "with": {"topics": [site.topic]}}]):
+        (tmp_path / "drill.yaml").write_text(json.dumps({"name": "drill", "description": "Drill.", "steps": listed}))
+        site.run(f"playbook run {tmp_path / 'drill.yaml'} -y")
+    site.run("playbook rollback last -y")
+    assert site.values() == site.values(site.topic) == "abc"
