@@ -103,10 +103,21 @@ def not_visible(target_topic: str) -> PartitionStop:
     )
 
 
+def last_copy_advice(topic: str, target_topic: str, *, is_name_free: bool = True) -> str:
+    """Return how to bring a deleted source topic back from its copy."""
+    name = topic if is_name_free else f"{topic}-restored"
+    options = f"--store FOLDER --topic {target_topic} --no-schemas"
+    return (
+        f"topic {target_topic} on the target cluster may be the last copy of the deleted records; bring them back with "
+        f"`logctl backup create -C TARGET {options} && logctl backup restore -C SOURCE {options} --as {name}`"
+    )
+
+
 def source_deleted(topic: str, target_topic: str, held_retention_ms: str | None) -> PartitionStop:
     """The copy may have the only records that are left, so its retention stays held back until an operator decides."""
     problem = f"topic {topic} was deleted on the source cluster"
     advice = (
+        f"{last_copy_advice(topic, target_topic)}; if the deletion was intended, "
         f"delete topic {target_topic} on the target cluster too, or keep it and run the mirror with --exclude {topic}"
     )
     if held_retention_ms is not None:

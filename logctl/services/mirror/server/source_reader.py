@@ -227,7 +227,7 @@ class SourceReader(PartitionFetcher[SourceCursor]):
             if code == errors.TOPIC_AUTHORIZATION_FAILED:
                 self._stop(cursor, source_stops.not_authorized(partition))
             elif now_s - (cursor.missing_since_s or now_s) >= _MISSING_S:
-                self._stop(cursor, source_stops.deleted(partition))
+                self._stop(cursor, source_stops.deleted(partition, cursor.topic.target))
             elif partition not in listed:
                 unlisted.append(cursor)
         if unlisted:
@@ -292,4 +292,4 @@ class SourceReader(PartitionFetcher[SourceCursor]):
         self._stop(cursor, source_stops.truncated(cursor.partition, cursor.position, end_offset, is_exact=is_exact))
 
     def _on_recreated(self, cursor: SourceCursor, topic_id: bytes) -> None:
-        self._stop(cursor, source_stops.recreated(cursor.partition, cursor.position, topic_id))
+        self._stop(cursor, source_stops.recreated(cursor.partition, cursor.position, topic_id, cursor.topic.target))

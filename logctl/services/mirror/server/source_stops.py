@@ -12,6 +12,7 @@ from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
+from logctl.services.mirror.model.topic_stops import last_copy_advice
 from logctl.services.mirror.server.batches_rewriter import DamagedRecords, OversizedRecord
 from logctl.services.mirror.server.source_holes import SourceHole
 
@@ -50,14 +51,16 @@ def tombstones_expired(partition: TopicPartition, position: CopyPosition, retent
     )
 
 
-def recreated(partition: TopicPartition, position: CopyPosition, topic_id: bytes) -> PartitionStop:
+def recreated(partition: TopicPartition, position: CopyPosition, topic_id: bytes, target_topic: str) -> PartitionStop:
     earlier = UnmatchedRecords().joined(0, position.target_offset, position.target_offset)
     position = position._replace(source_only=UnmatchedRecords(), target_only=earlier)
     return PartitionStop(
         StopCause.SOURCE_RECREATED,
         f"topic {partition[0]} was deleted and created again on the source cluster; partition {partition[1]} of the "
         f"earlier topic was copied up to offset {position.source_offset}",
-        f"{_resume(partition)} to append the re-created source topic's records to those already on the target topic",
+        f"{last_copy_advice(partition[0], target_topic, is_name_free=False)}; "
+        f"{_resume(partition)} to append the re-created source topic's records to those already on the target topic, "
+        "which then gets the new topic's retention",
         position._replace(source_topic_id=topic_id, source_offset=0, source_epoch=-1, caught_up_ms=-1),
     )
 
@@ -90,11 +93,11 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
     )
 
 
-def deleted(partition: TopicPartition) -> PartitionStop:
+def deleted(partition: TopicPartition, target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_DELETED,
         f"{_named(partition)} no longer exists on the source cluster",
-        f"the target cluster keeps its copy of topic {partition[0]}; if the topic was deleted on purpose, restart the "
+        f"{last_copy_advice(partition[0], target_topic)}; if the topic was deleted on purpose, restart the "
         f"mirror with `--exclude {partition[0]}`",
     )
 

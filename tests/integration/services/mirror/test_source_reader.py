@@ -139,6 +139,7 @@ def test_a_deleted_topic_stops_and_so_does_a_new_topic_of_its_name(source: Mirro
         read.reader.seek(("twice", 0), position)
         stop = read.until_stop()
         assert (stop.cause, read.records()) == (StopCause.SOURCE_RECREATED, [])
+        assert "may be the last copy" in stop.advice
         read.reader.seek(("twice", 0), stop.resumed)
         read.until_offset(5)
         assert read.records() == source.records("twice")[0]

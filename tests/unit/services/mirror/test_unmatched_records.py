@@ -21,7 +21,7 @@ PART = CopiedPartition(PLACE, MirroredTopic("t", "t", *AT[:2], 1, 1000), AT, Non
     ("stop", "source_only", "target_only"),
     [
         (source_stops.records_expired(PLACE, AT, 60), (7, 60, 11), (0, 0, 0)),
-        (source_stops.recreated(PLACE, AT, b"n" * 16), (0, 0, 0), (0, 30, 30)),
+        (source_stops.recreated(PLACE, AT, b"n" * 16, "copy"), (0, 0, 0), (0, 30, 30)),
         (source_stops.truncated(PLACE, AT, 45, is_exact=True), (7, 8, 1), (0, 30, 5)),
         (source_stops.replaced(PLACE, AT, 45), (0, 45, 46), (0, 30, 30)),
         (target_stops.foreign_records(PART, 31, 34), (7, 8, 1), (31, 34, 3)),
