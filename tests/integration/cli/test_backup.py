@@ -11,6 +11,7 @@ import pytest
 from confluent_kafka import Consumer
 from support.clients.backups import commit, read_topic, run_killed
 from support.clients.transactional import Logctl
+from support.clusters.node import running_node
 from support.clusters.registry import avro_record, running_registry
 from support.fixtures.cli import lines, run_in_process
 
@@ -295,3 +296,26 @@ def test_python_and_playbooks_have_the_commands_and_a_rollback_restores_a_deleti
         site.run(f"playbook run {tmp_path / 'drill.yaml'} -y")
     site.run("playbook rollback last -y")
     assert site.values() == site.values(site.topic) == "abc"
+
+
+def test_acls_are_restored_only_on_request(tmp_path):
+    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    with running_node(tmp_path, {"authorizer.class.name": authorizer, "super.users": "User:ANONYMOUS"}) as node:
+
+        def run(line):
+            done = run_in_process(*line.split(), bootstrap=node.address)
+            assert done.code == 0, done
+            return done.out
+
+        acl = "--allow-principal User:ann --operation read --topic orders -y"
+        for line in (
+            "topic create orders",
+            f"acl grant {acl}",
+            f"backup create --store {tmp_path}",
+            f"acl revoke {acl}",
+        ):
+            run(line)
+        run(f"backup restore --store {tmp_path} --as copy")
+        assert "User:ann" not in run("acl list")
+        run(f"backup restore --store {tmp_path} --as copy --acls -y")
+        assert "User:ann" in run("acl list")
