@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from logctl.wire.api import API
@@ -48,10 +49,16 @@ def read_request_header(buffer: Buffer, position: int = 0) -> tuple[RequestHeade
             position = end
     except (struct.error, UnicodeDecodeError) as problem:
         raise MalformedMessage(f"request header: {problem}") from None
-    api = API.get(key)
-    if api is not None and version in api.flexible and version in api.request.versions:
-        position = _skip_tagged_fields(buffer, position)
+    if _has_tagged_fields(key, version):
+        has_none = position < len(buffer) and not buffer[position]
+        position = position + 1 if has_none else _skip_tagged_fields(buffer, position)
     return RequestHeader(key, version, correlation_id, client_id), position
+
+
+@lru_cache(maxsize=256)
+def _has_tagged_fields(key: int, version: int) -> bool:
+    api = API.get(key)
+    return api is not None and version in api.flexible and version in api.request.versions
 
 
 def _skip_tagged_fields(buffer: Buffer, position: int) -> int:

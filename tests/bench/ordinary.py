@@ -5,7 +5,8 @@
 Records have 200 to 1,000 bytes. A delay runs from when a record was due until a consumer has it, and includes the
 producer's linger of 5 ms. Each broker first runs the shape until its CPU is level. The brokers then take turns, and the
 table shows medians with the range in brackets. If clients and brokers together fill the machine, lower the rate.
-`peak` is the load of peak_rate.py. All shapes together take about 20 minutes.
+`heavy` is `wide` again, to keep the full rate in such a run. `peak` is the load of peak_rate.py.
+All shapes together take about 20 minutes.
 """
 
 from __future__ import annotations
@@ -55,6 +56,7 @@ class Shape(NamedTuple):
 SHAPES = {
     "wide": Shape(10_000),
     "light": Shape(500),
+    "heavy": Shape(10_000),
     "services": Shape(1500, topics=30, partitions=6, producers=1, groups=2, members=1),
     "peak": Shape(5000),
     "secured": Shape(500, is_secured=True),
@@ -87,7 +89,7 @@ class Cluster(NamedTuple):
 
     def measure(self, load: Callable[[], Figures]) -> Figures:
         def used_s() -> tuple[float, float]:
-            return sum(map(process.cpu_s, self.pids)), process.machine_busy_s()
+            return sum(map(process.cpu_s, self.pids)), os.cpu_count() * time.monotonic() - process.machine_idle_s()
 
         before_s, began_s = used_s(), time.monotonic()
         figures = load()
@@ -168,12 +170,11 @@ def prepare(name: str, engine: str, cluster: Cluster, applications: Applications
     logctl(
         "topic", "create", *topics, "-p", shape.partitions, "--replication-factor", shape.nodes, "-b", cluster.address
     )
+    applications.ask("open", engine, cluster.properties, ",".join(topics), shape.producers, shape.groups, shape.members)
+    applications.run(engine, 1000, 1)  # until the partitions are ready and the groups have formed
     if name != "peak":
-        applications.ask(
-            "open", engine, cluster.properties, ",".join(topics), shape.producers, shape.groups, shape.members
-        )
-        applications.run(engine, 100, 1)  # until the groups have formed
         return (partial(applications.run, engine, shape.rate, seconds),) * 2
+    applications.ask("close", engine)
     frames, rates = peak_rate.frames_for(topics[0], shape.partitions), [shape.rate]
 
     def search() -> Figures:

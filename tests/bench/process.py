@@ -21,6 +21,11 @@ def machine_busy_s() -> float:
     return (user + nice + system + irq + softirq) / _TICKS_PER_S
 
 
+def machine_idle_s() -> float:
+    """Return the idle time of all processors. The kernel measures this time, whereas it only samples the busy time."""
+    return sum(map(int, Path("/proc/stat").read_text().split(maxsplit=6)[4:6])) / _TICKS_PER_S
+
+
 def children_cpu_s() -> float:
     """What children of this process that have ended used."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)

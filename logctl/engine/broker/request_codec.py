@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from functools import lru_cache
+from typing import Any, Final
 
 from logctl.engine.broker.request import Peer, Request
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.frames import framed, read_request_header
-from logctl.wire.schema import Message
+from logctl.wire.schema import Message, Reader, Writer
+
+_CHANGING: Final = memoryview, bytearray
 
 
 def read_request(frame: memoryview, peer: Peer, now_ms: int) -> Request[Any]:
@@ -16,13 +19,16 @@ def read_request(frame: memoryview, peer: Peer, now_ms: int) -> Request[Any]:
 
     Raises MalformedMessage. The body may hold slices of `frame`.
     """
-    header, position = read_request_header(frame)
-    api = API.get(header.api_key)
-    body = None
-    if api is not None and header.version in api.request.versions:
-        body, _ = api.request.decode(frame, header.version, position)
-    key, version, number = header.api_key, header.version, header.correlation_id
-    return Request(key, version, number, header.client_id, body, peer, now_ms, len(frame))
+    (key, version, number, client_id), position = read_request_header(frame)
+    reader = _reader(key, version)
+    body = None if reader is None else reader(frame, position)[0]
+    return Request(key, version, number, client_id, body, peer, now_ms, len(frame))
+
+
+@lru_cache(maxsize=256)
+def _reader(key: int, version: int) -> Reader | None:
+    api = API.get(key)
+    return api.request.reader(version) if api is not None and version in api.request.versions else None
 
 
 def answer_parts(request: Request[Any], response: Message) -> list[Any]:
@@ -32,17 +38,19 @@ def answer_parts(request: Request[Any], response: Message) -> list[Any]:
     """
     if request.throttle_ms and hasattr(response, "throttle_time_ms"):
         response.throttle_time_ms = request.throttle_ms
-    versions = type(response).versions
-    version = request.version
-    if not versions.lowest <= version <= versions.highest:
-        version = versions.lowest
-    tail = b"\0" if API[request.api_key].response_header_is_flexible(version) else b""
-    return [own(part) for part in framed(request.correlation_id, tail, response.encode_parts(version))]
+    kind: Any = type(response)
+    header_tail, writer = _writer(request.api_key, kind, request.version)
+    parts = framed(request.correlation_id, header_tail, writer(response))
+    # A slice of the receive buffer must not be kept beyond the tick.
+    return [bytes(part) if type(part) in _CHANGING else part for part in parts]
 
 
-def own(part: Any) -> Any:
-    """Bytes that do not change: a slice of the receive buffer must not be kept beyond the tick."""
-    return bytes(part) if isinstance(part, memoryview | bytearray) else part
+@lru_cache(maxsize=256)
+def _writer(key: int, response: type[Message], version: int) -> tuple[bytes, Writer]:
+    """Return the end of the response's header, and the writer of its body."""
+    if version not in response.versions:
+        version = response.versions.lowest
+    return b"\0" if API[key].response_header_is_flexible(version) else b"", response.writer(version)
 
 
 def server_error(request: Request[Any]) -> Message | None:

@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 
 _PERIOD_MS: Final = 50
 _FULL_TICKS: Final = 3
+_STEADY_TICKS: Final = 15
+"""After a period with more routine ticks, the next period is longer and defers all its ticks."""
+_STEADY_PERIOD_MS: Final = 200
 
 
 class BrokerTimer:
@@ -39,7 +42,9 @@ class BrokerTimer:
     def defers(self, now_ms: int) -> bool:
         """Count a routine tick, and return whether the components are asked only at the end of the period."""
         if now_ms >= self._period_end_ms:
-            self._period_end_ms, self._routine_ticks = now_ms + _PERIOD_MS, 0
+            is_steady = self._routine_ticks > _STEADY_TICKS and now_ms < self._period_end_ms + _PERIOD_MS
+            self._period_end_ms = now_ms + (_STEADY_PERIOD_MS if is_steady else _PERIOD_MS)
+            self._routine_ticks = _FULL_TICKS if is_steady else 0
         self._routine_ticks += 1
         if self._routine_ticks <= _FULL_TICKS:
             return False

@@ -297,7 +297,7 @@ class Connection:
 
     def resume(self) -> None:
         """Go on with what has arrived, and read on."""
-        if self.closed or self.server.stopping:
+        if (self.own is None and self.reading) or self.closed or self.server.stopping:
             return
         try:
             self.consume_own()
@@ -382,7 +382,7 @@ class Connection:
             self.place(request, answer)
         if server.log_request(request):
             return
-        if isinstance(answer, AfterAppend | AfterReplication) and answer.only is not None:
+        if isinstance(answer, (AfterAppend, AfterReplication)) and answer.only is not None:
             refuse = answer.refuse if isinstance(answer, AfterReplication) else None
             self.path.learn(view[start:stop], request, answer.only, refuse)
         if commits and answer is PARKED:
@@ -433,7 +433,7 @@ class Connection:
             self.doubts.append(None)
             self._add_delayed(answer.delayed)
             return
-        if isinstance(answer, AfterAppend | AfterFlush):
+        if isinstance(answer, (AfterAppend, AfterFlush)):
             response = answer.response
             parts = [b"" if response is None else b"".join(answer_parts(request, response))]
             self.doubts.append(Rewritten(request, answer))

@@ -109,7 +109,9 @@ def _send_run(sock: socket.socket, parts: list[Any], first: int, run: list[Any])
     if len(run) == 1:
         sent = sock.send(run[0], more)
     elif sum(map(len, run)) <= _JOINED_BYTES_MAX:
-        sent = sock.send(b"".join(run), more)
+        sent = sock.send(joined := b"".join(run), more)
+        if sent == len(joined):
+            return sent, first + len(run)
     else:
         sent = sock.sendmsg(run, (), more)
     left = sent
@@ -139,4 +141,7 @@ def _rest(part: Any, sent: int) -> Any:
 
 def weight(parts: Sequence[Any]) -> int:
     """Bytes of memory that a list of parts keeps: a range counts as the little it is."""
-    return sum(_RANGE_WEIGHT if isinstance(part, FileRange) else len(part) for part in parts)
+    total = 0
+    for part in parts:
+        total += _RANGE_WEIGHT if isinstance(part, FileRange) else len(part)
+    return total

@@ -402,7 +402,8 @@ class Server:
         self._note_flushed(outcome, ran)
         finished, ticket = self._flushing, self._ticket - 1
         self._flushing = []
-        self._start_flush()
+        if self.broker.appends.dirty or self._gathered:
+            self._start_flush()
         self._finish(finished, ticket)
 
     def _note_flushed(self, outcome: list[Flushed], ran: RanTasks) -> None:

@@ -99,6 +99,8 @@ def handle(broker: Broker, request: Request[FetchRequest], now_ms: int) -> Answe
         broker.hear_follower(follower, body.max_wait_ms)
     by_id = request.version >= _TOPIC_ID_FROM
     context = broker.sessions.begin(body, by_id=by_id, now_ms=now_ms, follower=follower)
+    if context.session is not None and follower == _NOT_A_REPLICA:
+        context.session.rest_caught_up(broker.metadata.applied_offset)
     fetching = Fetching(broker, request, context, now_ms)
     fetching.read()
     wait_ms = body.max_wait_ms
@@ -193,8 +195,6 @@ class Fetching:
         self._results, self.replicas, self._consumed, self._allowed = [], [], [], {}
         self._bytes = self._throttled_bytes = self._full = 0
         self._urgent = self.awaits_remote = False
-        if self._context.session is not None and self.follower == _NOT_A_REPLICA:
-            self._context.session.rest_caught_up(self.broker.metadata.applied_offset)
         for wanted in self._context.wanted:
             try:
                 result = self._read(wanted)
