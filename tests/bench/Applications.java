@@ -15,6 +15,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -62,6 +63,7 @@ public final class Applications {
         }
         groups = Integer.parseInt(words[5]);
         for (String topic : words[3].split(",")) {
+            awaitLeaders(settings, topic);
             for (int number = 0; number < Integer.parseInt(words[4]); number++) {
                 var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
                 producer.partitionsFor(topic);
@@ -75,6 +77,14 @@ public final class Applications {
             }
         }
         readers.forEach(Thread::start);
+    }
+
+    /** A producer can lose its first batch to a new partition that is not served yet. */
+    private static void awaitLeaders(Properties settings, String topic) {
+        try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            var partitions = consumer.partitionsFor(topic).stream();
+            consumer.endOffsets(partitions.map(info -> new TopicPartition(topic, info.partition())).toList());
+        }
     }
 
     private void read(Properties settings, String topic) {
