@@ -6,7 +6,7 @@ Records have 200 to 1,000 bytes. A delay runs from when a record was due until a
 producer's linger of 5 ms. Each broker first runs the shape until its CPU is level. The brokers then take turns, and the
 table shows medians with the range in brackets. If clients and brokers together fill the machine, lower the rate.
 `heavy` is `wide` again, to keep the full rate in such a run. `peak` is the load of peak_rate.py.
-All shapes together take about 20 minutes.
+All shapes together take about 30 minutes.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ SHAPES = {
     "light": Shape(500),
     "heavy": Shape(10_000),
     "services": Shape(1500, topics=30, partitions=6, producers=1, groups=2, members=1),
-    "peak": Shape(5000),
+    "peak": Shape(10_000),
     "secured": Shape(500, is_secured=True),
     "replicated": Shape(1000, topics=4, partitions=24, producers=1, members=2, nodes=3),
 }
@@ -73,7 +73,7 @@ LIMITS = {
     "peak: batches/s": 1,
 }
 JVM_WARM_S = 90
-"""The least time under load of a new Apache Kafka cluster."""
+"""The least time under load for each node of a new Apache Kafka cluster."""
 LEVEL_SHARE = 0.95
 SCRAM_LOGIN = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 
@@ -149,7 +149,7 @@ def run_shapes(names, scratch: Path, applications: Applications, options, sample
         for name in names:
             shape, loads = SHAPES[name], {}
             for engine in (engine for engine in options.engines if engine != "os" or name == "light"):
-                least_s = JVM_WARM_S if engine == "apache" and engine not in clusters else 0
+                least_s = JVM_WARM_S * shape.nodes if engine == "apache" and engine not in clusters else 0
                 if engine not in clusters:
                     start = started_secured if shape.is_secured else started
                     clusters[engine] = stack.enter_context(start(engine, shape, scratch / f"{name}-{engine}"))

@@ -77,6 +77,10 @@ def p99_s(address: str, frames: list[bytes], rate: float, seconds: float = TRIAL
     with ExitStack() as stack:
         starts = (number * len(frames) // CONNECTIONS for number in range(CONNECTIONS))
         senders = [stack.enter_context(closing(Sender(address, frames[at:] + frames[:at]))) for at in starts]
+        for sender in senders:  # producers keep their connections, so a connection's first requests do not count
+            sender.send(0, len(frames))
+            while sender.due and select.select([sender.socket], (), ()):
+                sender.receive()
         by_socket = {sender.socket: sender for sender in senders}
         began_s, step, steps, delays_s = time.monotonic(), 0, int(seconds / STEP_S), []
         while step < steps or any(sender.due for sender in senders):
