@@ -21,6 +21,7 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.client.span_reader import SpanReader
+from logctl.services.backup.model.selection import existing_topics
 from logctl.services.backup.model.store import BackupStore
 
 
@@ -101,9 +102,21 @@ def test_a_gap_is_named_and_a_new_topic_is_another_history(site):
     site.unsaved(f"topic delete {site.topic}")
     site.run(f"topic create {site.topic}")
     site.produce("tuvwxyz")
+    until_ms = now_ms()
     site.save()
     assert f"--point {site.points()[1]['name']}" in site.restore()
     assert site.values() == "tuvwxyz"
+    site.copy += "-old"
+    advice = f"--point {site.points()[2]['name']}"
+    assert f"for the new topic, add {advice}" in site.restore(f"--until @{until_ms}")
+    site.copy += "-new"
+    site.restore(f"--until @{until_ms} {advice}")
+    assert site.values() == "tuvwxyz"
+
+
+def test_the_deletion_of_a_user_who_sees_few_topics_hides_no_topic():
+    points = [{"deletion": "", "cluster_topics": ["a", "b"]}, {"deletion": "label", "cluster_topics": ["b", "c"]}]
+    assert existing_topics(points) == {"a", "b", "c"}
 
 
 def test_a_log_with_another_last_batch_is_saved_anew(site):

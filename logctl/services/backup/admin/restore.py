@@ -24,7 +24,7 @@ from logctl.services.backup.admin.location import StoreOptions, open_backups
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
-from logctl.services.backup.model.selection import TopicSource, around, source_of
+from logctl.services.backup.model.selection import TopicSource, around, existing_topics, source_of
 from logctl.services.backup.model.store import BackupStore
 
 _LIST_HINT: Final = "`logctl backup list -o wide` shows the points and their topics"
@@ -62,7 +62,7 @@ class RestoreRequest(NamedTuple):
         store = open_backups(location)
         warnings = store.lost_point_warnings()
         points = self._points(store, warnings)
-        sources = [source_of(points, name, until_ms) for name in self._names(points, until_ms, warnings)]
+        sources = [source_of(points, name, until_ms, self.point) for name in self._names(points, until_ms, warnings)]
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
         plans = []
@@ -113,7 +113,8 @@ class RestoreRequest(NamedTuple):
 
     def _names(self, points: Sequence[Point], until_ms: int | None, warnings: list[str]) -> list[str]:
         saved = {name for point in points for name in point["topics"]}
-        existing = {name for point in around(points, until_ms) if point for name in point["cluster_topics"]}
+        ends = [points.index(point) + 1 for point in around(points, until_ms) if point]
+        existing = {name for end in ends for name in existing_topics(points[:end])}
         if self.topics:
             warnings += require_matches(self.topics, saved, "saved topic", "--topic", _LIST_HINT)
         elif absent := sorted(saved - existing):
@@ -163,7 +164,14 @@ def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[s
     for point in used:
         if problems := point["failures"] + point["warnings"]:
             yield f"when point {point['id']} was made: {listed(problems, 5)}"
-    if source["until_ms"] is not None and not source["following"]:
+    later = [point for point in points if point["id"] > used[-1]["id"]]
+    successor = next((point["id"] for point in later if name in point["topics"]), None)
+    if source["until_ms"] is None:
+        failures = [text for point in later for text in point["failures"] if text.startswith(f"topic {name} ")]
+        yield from (f"the restore ends at point {source['base']}, because later {text}" for text in failures[-1:])
+    elif successor and not source["following"]:
+        yield f"topic {name} was created again after point {source['base']}; for the new topic, add --point {successor}"
+    elif not source["following"]:
         yield f"records after point {source['base']} are in no backup of its topics, so the restore ends there"
     if not source["base"]:
         yield f"point {source['following']} is later than --until, and lacks what was compacted or deleted in between"

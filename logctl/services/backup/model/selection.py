@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypedDict
 
-from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, extents_from, point_time_ms
+from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, extents_from, is_compacted, point_time_ms
 
 
 class TopicSource(TypedDict):
@@ -33,11 +33,12 @@ def around(points: Sequence[Point], until_ms: int | None) -> tuple[Point | None,
     return points[count - 1] if count else None, points[count] if count < len(points) else None
 
 
-def source_of(points: Sequence[Point], topic: str, until_ms: int | None) -> TopicSource:
-    """Return the source of a topic that is in at least one of a cluster's points."""
+def source_of(points: Sequence[Point], topic: str, until_ms: int | None, named: str | None = None) -> TopicSource:
+    """Return the source of a topic that is in at least one of a cluster's points. If the topic was created again
+    between two points, the earlier topic is taken unless the operator has `named` the later point."""
     base, following = around([point for point in points if topic in point["topics"]], until_ms)
     if base and following and base["topics"][topic] != following["topics"][topic]:
-        following = None
+        base, following = (None, following) if following["id"] == named else (base, None)
     return TopicSource(
         topic=topic, base=base["id"] if base else "", following=following["id"] if following else "", until_ms=until_ms
     )
@@ -57,15 +58,28 @@ def select_topic(source: TopicSource, index_of: Callable[[str], PointIndex]) -> 
             partitions[number] = {**later, "extents": earlier["extents"] + added}
         else:
             warnings.append(f"{name}:{number} ends at point {source['base']}, after which its log was replaced")
+    if is_compacted(following):
+        warnings.append(
+            f"topic {name} is compacted, so a key that changed both before and after --until may get an older value; "
+            f"--point {source['base']} without --until gives the state at that point"
+        )
     joined: SavedTopic = {**base, "partitions": partitions, "groups": following["groups"] | base["groups"]}
     cut_from = {number: partition["end_offset"] for number, partition in enumerate(base["partitions"])}
     return SelectedTopic(joined, until_ms, cut_from, warnings)
 
 
+def existing_topics(points: Sequence[Point]) -> set[str]:
+    """Return a cluster's topics at the last of its points. The point of a deletion only adds names, because its user
+    may not see all topics."""
+    regular = [point for point in points if not point["deletion"]]
+    return {name for point in (*regular[-1:], *points[-1:]) for name in point["cluster_topics"]}
+
+
 def indispensable(points: Sequence[Point]) -> set[str]:
     """Return the points that no age removes. For each cluster, these are the newest complete point that has records,
     and the newest point of each part and of each topic that still exists."""
-    existing = {point["cluster_id"]: set(point["cluster_topics"]) for point in points}
+    clusters = {point["cluster_id"] for point in points}
+    existing = {name: existing_topics([point for point in points if point["cluster_id"] == name]) for name in clusters}
     newest = {}
     for point in points:
         roles = [f"topic {name}" for name in existing[point["cluster_id"]].intersection(point["topics"])]
