@@ -221,12 +221,12 @@ def _in_subfolders(
 
 
 def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
-    """Return what a file declares. With `deletes`, raises UsageError for an invalid file that declares topics."""
+    """Return what a file declares. With `deletes`, raises UsageError for an invalid state file."""
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
     except UsageError as error:
         with suppress(OSError):
-            if deletes and re.search(rb"(?m)^topics:|KafkaTopic", Path(file).read_bytes()):
+            if deletes and re.search(rb"(?m)^(owner|topics|meta):|KafkaTopic", Path(file).read_bytes()):
                 hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
                 raise UsageError(error.message, hint) from error
         return []

@@ -148,6 +148,7 @@ def test_what_a_subfolder_declares_is_not_deleted(load, tmp_path):
     with pytest.raises(OperationFailed, match=r"topic Orders, which team/orders\.yaml:1 declares"):
         ApplyState(load_state(["."], deletes=True), delete=True).plan(seen(topic("Orders")))
     assert not load_state([".", "team/orders.yaml"]).warnings
-    (tmp_path / "team/typo.yaml").write_text("owner: a\ntopics: [{name: b, partitons: 1}]")
-    with pytest.raises(UsageError, match="partitons"):
-        load_state(["."], deletes=True)
+    for typo, text in {"partitons": "topics: [{name: b, partitons: 1}]", "topcs": "topcs: [{name: b}]"}.items():
+        (tmp_path / "team/typo.yaml").write_text(f"owner: a\n{text}")
+        with pytest.raises(UsageError, match=typo):
+            load_state(["."], deletes=True)
