@@ -271,11 +271,7 @@ class SimulatedNode:
             wall=clock.wall,
             jitter=random.randrange,
         )
-        for directory in () if has_reserve else self.parts.directories:
-            directory.space = UnmeasuredSpace(directory)
-        if identities[0].directory_id[-1] % 2:  # the other nodes flush each log directly
-            for journal in self.parts.replicas.files.journals.values():
-                journal.limits = _EAGER_JOURNAL
+        self._adapt_directories(has_reserve)
         self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock.now_ms)
         self.server.begin(self._process, random, frozenset((BETWEEN_NODES,) if self.parts.is_clustered else ()))
         self._peers = self._connect_peers(dial, log_event)
@@ -294,6 +290,14 @@ class SimulatedNode:
             self.end()
             raise
         self._replace_threads()
+
+    def _adapt_directories(self, has_reserve: bool) -> None:
+        """Give half of all nodes a small flush journal at once. The other nodes mostly flush each log directly."""
+        for directory in () if has_reserve else self.parts.directories:
+            directory.space = UnmeasuredSpace(directory)
+        if self.parts.directories[0].directory_id[-1] % 2:
+            for journal in self.parts.replicas.files.journals.values():
+                journal.limits = _EAGER_JOURNAL
 
     def _replace_threads(self) -> None:
         self.parts.metadata.snapshots.run = self._snapshot_aside
