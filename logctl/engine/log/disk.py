@@ -20,7 +20,7 @@ import fcntl
 import os
 import re
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import cache, partial
 from threading import Lock
 from typing import Any, Protocol
@@ -128,6 +128,9 @@ class Disk(Protocol):
     def sync_dir(self, path: str) -> None: ...
     def lock(self, path: str) -> File | None:
         """Hold `path` for this process alone until the File is closed; None when another process holds it."""
+
+    def thread_lock(self) -> AbstractContextManager[object]:
+        """Return a new lock for a file that the broker's thread and a flusher both write."""
 
 
 class RealFile:
@@ -402,6 +405,9 @@ class RealDisk:
         except OSError as error:
             raise _fault("Locking", path, error) from None
         return file
+
+    def thread_lock(self) -> AbstractContextManager[object]:
+        return Lock()
 
 
 def sync_volume(disk: Disk, path: str) -> bool:

@@ -22,7 +22,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from threading import Lock
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.log.disk import Disk, DiskFault, File, RealDisk, Volume
@@ -93,7 +92,7 @@ class FlushJournal:
         self._entries: deque[bytes] = deque()
         self._added: list[tuple[Log, int, int]] = []
         """The logs of the next commit, each with its written end and its count of truncations."""
-        self._write_lock = Lock()
+        self._write_lock = disk.thread_lock()
         self._fault: DiskFault | None = None
         self._offered = self._saved_syncs = 0
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any, NamedTuple
@@ -374,6 +374,9 @@ class SimulatedDisk:
 
     def lock(self, path: str) -> File | None:
         return self.open(path, create=True)
+
+    def thread_lock(self) -> AbstractContextManager[object]:
+        return nullcontext()
 
     def _inode(self, path: str) -> _Inode:
         inode = self._names.get(path)
