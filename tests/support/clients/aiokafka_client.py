@@ -20,6 +20,7 @@ from support.clients import (
     error_name,
     fresh_range,
 )
+from support.clients.event_loops import close_loop
 
 Result = TypeVar("Result")
 
@@ -36,7 +37,7 @@ class Aiokafka:
     def close(self) -> None:
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
-        self._loop.close()
+        close_loop(self._loop)
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()

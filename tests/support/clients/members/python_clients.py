@@ -12,6 +12,7 @@ import confluent_kafka
 import kafka
 from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
 from kafka.coordinator.assignors.range import RangePartitionAssignor
+from support.clients.event_loops import close_loop
 from support.clients.librdkafka import SILENCE
 from support.clients.members import ASSIGNED, CONSUMER, COOPERATIVE, EAGER, REVOKED, Consumer, Joining
 
@@ -181,7 +182,7 @@ class AiokafkaConsumer:
 
     def close(self) -> None:
         self._loop.run_until_complete(self._consumer.stop())
-        self._loop.close()
+        close_loop(self._loop)
 
 
 class _AiokafkaListener(aiokafka.ConsumerRebalanceListener):  # type: ignore[misc]
