@@ -116,7 +116,7 @@ class CachedPartition(Watcher):
     def marked(self, waiting: DelayedOperationPurgatory, now_ms: int) -> None:
         """A watermark is sent with the next records; another node is answered for its sake only where consumers read
         from it."""
-        if self.session is not None and self.session.tells_marks:
+        if self.session is not None and self.session.wakes_on_mark:
             self.session.disturb(self, waiting)
         elif self.session is not None:
             self.session.wake(self)
@@ -140,8 +140,8 @@ class FetchSession:
         "read_all_ms",
         "restless",
         "session_id",
-        "tells_marks",
         "used_ms",
+        "wakes_on_mark",
         "wanted",
     )
 
@@ -149,7 +149,7 @@ class FetchSession:
         self, by_id: bool, wanted: dict[Key, CachedPartition], now_ms: int, follower: int, broker_epoch: int
     ) -> None:
         self.session_id = NO_SESSION
-        self.tells_marks = follower == _CLIENT
+        self.wakes_on_mark = follower == _CLIENT
         self.by_id = by_id
         self.wanted = wanted
         self.follower = follower

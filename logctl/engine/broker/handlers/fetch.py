@@ -113,7 +113,7 @@ def handle(broker: Broker, request: Request[FetchRequest], now_ms: int) -> Answe
         if context.session.parked is not None and not context.session.parked.done:
             broker.waiting.hasten(context.session.parked.request, now_ms)
         context.session.parked = parked
-        context.session.tells_marks = fetching.tells_marks
+        context.session.wakes_on_mark = fetching.wakes_on_mark
     broker.waiting.park(parked)
     return PARKED
 
@@ -159,7 +159,7 @@ class Fetching:
     ) -> None:
         self.request = request
         self.follower = _follower_id(request.body)
-        self.tells_marks = self.follower == _NOT_A_REPLICA or chooses_by_rack(broker)
+        self.wakes_on_mark = self.follower == _NOT_A_REPLICA or chooses_by_rack(broker)
         """Whether a new high watermark is a reason to read again."""
         self._now_ms: int | None = now_ms
         self.replicas: list[Replica] = []
@@ -334,7 +334,7 @@ class Fetching:
         self._note_progress(replica, asked)
         if wanted.log_start_offset not in (_UNDEFINED, replica.log.start_offset):
             self._urgent = True
-        if wanted.high_watermark < replica.high_watermark and self.tells_marks:
+        if wanted.high_watermark < replica.high_watermark and self.wakes_on_mark:
             self._urgent = True
         stable = replica.last_stable_offset
         if found is None or self._is_held_back(replica, found.length):
