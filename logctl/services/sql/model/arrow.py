@@ -44,6 +44,21 @@ class ChunkTable:
         return CArrayStream.from_c_arrays(self._arrays, self._schema, validate=False).__arrow_c_stream__()
 
 
+class NumberTable:
+    """For `database.register`: columns of numbers without nulls. It can be scanned many times."""
+
+    def __init__(self, columns: Mapping[str, NDArray[np.int64] | NDArray[np.float64]]) -> None:
+        types = {name: na.int64() if values.dtype == np.int64 else na.float64() for name, values in columns.items()}
+        children = [
+            na.c_array_from_buffers(types[name], len(values), [None, values.tobytes()])
+            for name, values in columns.items()
+        ]
+        self._array = na.c_array_from_buffers(na.struct(types), len(children[0]), [None], children=children)
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> Any:
+        return na.c_array_stream(self._array).__arrow_c_stream__()
+
+
 def _struct_array(chunk: RecordChunk, schema: Any, extra: ExtraColumns) -> Any:
     children = [
         na.c_array_from_buffers(na.int32(), chunk.rows, [None, chunk.partitions]),

@@ -22,7 +22,7 @@ from logctl.services.sql.model.continuous.plan import (
     SqlColumn,
     SqlRelation,
 )
-from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, QueryRules
+from logctl.services.sql.model.ksql.rules import CURRENT_VERSION, FIRST_VERSION, QUERY_VERSION, QueryRules
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, query_group
 
 DEFINITIONS_TOPIC: Final = "_logctl_sql_definitions"
@@ -44,7 +44,10 @@ class QueryDefinition(NamedTuple):
     without topic ids. `version`: of the record, and of the statement's meaning.
 
     `sink_partitions`: how many partitions get the keys of a result table; 0 for all that its topic has at the query's
-    first step. `has_own_topic`: that topic was created for the table, so no key was placed in another way before."""
+    first step. `has_own_topic`: that topic was created for the table, so no key was placed in another way before.
+
+    `merges_updates`: the query has asked to write only the last update of each key in a step. `idle_wait_ms`: how long
+    the query waits for a silent partition, if it has set that; all partitions then share one time."""
 
     id: str
     statement: str
@@ -56,9 +59,15 @@ class QueryDefinition(NamedTuple):
     is_paused: bool = False
     flink_job_id: str | None = None
     created_ms: int = 0
-    version: int = CURRENT_VERSION
+    version: int = QUERY_VERSION
     sink_partitions: int = 0
     has_own_topic: bool = False
+    merges_updates: bool = False
+    idle_wait_ms: int | None = None
+
+    def is_merging(self, *, has_readers: bool) -> bool:
+        """Return whether steps merge updates. A query of an earlier version does so until a query reads its result."""
+        return self.merges_updates or (self.version < QUERY_VERSION and not has_readers)
 
     @property
     def group_id(self) -> str:
@@ -128,7 +137,7 @@ class SqlDefinitions:
     def _apply_query(self, query_id: str, value: bytes | None) -> None:
         self.queries.pop(query_id, None)
         if value is not None:
-            query = query_from(_document(value))
+            query = query_from(_document(value, QUERY_VERSION))
             _check_name(query.id, query_id)
             self.queries[query_id] = query
 
@@ -155,13 +164,14 @@ class SqlDefinitions:
 
 def plan_of(query: QueryDefinition) -> QueryPlan:
     """Plan the statement again, against the relations that the query was created with. Raises UsageError."""
-    return replanned(query, QueryRules(query.version))._replace(sink=query.sink)
+    plan = replanned(query, QueryRules(query.version))
+    return plan._replace(sink=query.sink, has_partition_time=plan.has_partition_time and query.idle_wait_ms is None)
 
 
 def former_rules(query: QueryDefinition) -> list[str]:
     """Describe the rules by which the query differs from a new definition with the same text. Raises UsageError."""
     rules = QueryRules(query.version)
-    if query.version != CURRENT_VERSION:
+    if query.version != QUERY_VERSION:
         replanned(query, rules)
     return rules.sentences()
 
@@ -281,16 +291,18 @@ def query_from(document: Any) -> QueryDefinition:
         _optional(document, "version", int) or FIRST_VERSION,  # saved plans of version 1 lack the field
         max(0, _optional(document, "sink_partitions", int) or 0),
         _optional(document, "has_own_topic", bool) or False,
+        _optional(document, "merges_updates", bool) or False,
+        _optional(document, "idle_wait_ms", int),
     )
 
 
-def _document(value: bytes) -> Any:
+def _document(value: bytes, newest_version: int = CURRENT_VERSION) -> Any:
     try:
         document = json.loads(value)
     except ValueError:
         raise ValueError("the SQL definition record is not JSON") from None
-    if not FIRST_VERSION <= (version := _field(document, "version", int)) <= CURRENT_VERSION:
-        raise ValueError(f"the record has format version {version}, but this logctl reads up to {CURRENT_VERSION}")
+    if not FIRST_VERSION <= (version := _field(document, "version", int)) <= newest_version:
+        raise ValueError(f"the record has format version {version}, but this logctl reads up to {newest_version}")
     return document
 
 

@@ -80,6 +80,10 @@ class QueryChains:
         """Whether a query of any engine writes the topic."""
         return topic in self._written_topics
 
+    def is_read(self, topic: str) -> bool:
+        """Whether a query of any engine reads the topic."""
+        return any(topic in query.input_topics for query in self._queries.values())
+
     def writers(self, reader_id: str, topics: Collection[str]) -> list[QueryDefinition]:
         return [writer for writer in self._writers.get(reader_id, ()) if writer.sink.topic in topics]
 

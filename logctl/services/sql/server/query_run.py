@@ -335,6 +335,7 @@ class QueryRun:
             watermark_limit_ms=step.watermark_limit_ms,
             derived_offsets=step.derived_offsets,
             preceding_offsets=step.preceding_offsets,
+            merges_updates=self._query.is_merging(has_readers=self._chains.is_read(self._query.sink.topic)),
         )
         records = pipeline.records()
         if position is not None:

@@ -62,7 +62,7 @@ def results(start, aggregates, column, values):
     """Return the aggregates' results after two steps."""
     query, events = start(aggregates), [row(**{column: value}) for value in values]
     query.rows(*events[:2])
-    [(_, *aggregated)] = query.rows(*events[2:])
+    _, *aggregated = query.rows(*events[2:])[-1]
     assert query.last.failed_rows == 0
     return aggregated
 
@@ -90,12 +90,12 @@ def test_top_keeps_equal_values_and_the_earlier_row_of_them(start):
     query = start("TOPK(n, 3), TOPKDISTINCT(n, 3), TOPK(n, s, n + 1, 2)")
     query.rows(row(n=5, s="z"), row(n=1, s="y"))
     best = [{"sort_col": 7, "col0": None, "col1": 8}, {"sort_col": 5, "col0": "z", "col1": 6}]
-    assert query.rows(row(n=5, s="a"), row(n=7)) == [("a", [7, 5, 5], [7, 5, 1], best)]
+    assert query.rows(row(n=5, s="a"), row(n=7))[1:] == [("a", [7, 5, 5], [7, 5, 1], best)]
 
 
 def test_failing_column_of_top_is_null_and_the_row_stays(start):
     query = start("TOPK(n, 6 / n, 2)")
-    assert query.rows(row(n=0), row(n=3)) == [("a", [{"sort_col": 3, "col0": 2}, {"sort_col": 0, "col0": None}])]
+    assert query.rows(row(n=0), row(n=3))[1:] == [("a", [{"sort_col": 3, "col0": 2}, {"sort_col": 0, "col0": None}])]
     assert query.last.failed_rows == 1
 
 
@@ -132,12 +132,12 @@ def test_spread_of_large_close_values_is_kept(start, source):
         current |= {event.key: (event.value["x"], event.value["y"]) for event in events}
         xs, ys = zip(*current.values(), strict=True)
         expected = [statistics.variance(xs), statistics.stdev(xs), statistics.correlation([x - 1.7e12 for x in xs], ys)]
-        assert list(query.rows(*events)[0][1:]) == pytest.approx(expected, rel=1e-9)
+        assert list(query.rows(*events)[-1][1:]) == pytest.approx(expected, rel=1e-9)
 
 
 def test_correlation_needs_two_complete_pairs_that_differ(start):
     query = start("CORRELATION(x, y)")
-    assert math.isnan(query.rows(row(x=1, y=1), row(x=5), row(x=1, y=2))[0][1])
+    assert math.isnan(query.rows(row(x=1, y=1), row(x=5), row(x=1, y=2))[-1][1])
     assert query.rows(row(x=4, y=0)) == [("a", pytest.approx(statistics.correlation([1, 1, 4], [1, 2, 0])))]
 
 
@@ -160,7 +160,7 @@ def test_sessions_merge_their_values_and_leave_none_behind(start, seed):
     events = [row(g=group, time_ms=time_ms, n=rng.randrange(12)) for time_ms in times_ms for group in "ab"]
     for first in range(0, 40, 10):
         changes = query.rows(*events[first : first + 10])
-    sessions = [change for change in changes if change[1] is not None]
+    sessions = {change[0]: change for change in changes}.values()
     assert len(sessions) == 2
     for group, *aggregated in sessions:
         values = [event.value["n"] for event in events if event.value["g"] == group]
@@ -189,7 +189,8 @@ def test_emptied_group_stays_also_if_one_step_fills_and_empties_it(start):
     query = start("COUNT(*), SUM(x), AVG(n), STDDEV_SAMP(x), COLLECT_LIST(n), HISTOGRAM(s)", "t")
     query.rows(row(n=1, x=0.1, s="x"))
     empty = (0, 0.0, 0.0, 0.0, [], {})
-    assert query.rows(row(g="b", n=2), deletion(), row(None)) == [("a", *empty), ("b", *empty)]
+    filled = ("b", 1, 0.0, 2.0, 0.0, [2], {"null": 1})
+    assert query.rows(row(g="b", n=2), deletion(), row(None)) == [("a", *empty), filled, ("b", *empty)]
     assert query.last.failed_rows == 1
 
 
@@ -214,7 +215,7 @@ def test_first_version_keeps_the_binary_order_of_strings_and_bytes(tmp_path):
     planned, kept = first_version_plan("MIN(s), MAX(b)")
     assert kept == {FormerRule.FUNCTIONS}
     rows = SteppedQuery(planned, tmp_path).rows(row(s="\uffff", b="/w=="), row(s="\U0001f600", b="AQ=="))
-    assert rows == [("a", "\uffff", b"\xff")]
+    assert rows == [("a", "\uffff", b"\xff")] * 2
 
 
 def test_first_version_keeps_null_sums_and_deletes_an_emptied_group(tmp_path):

@@ -50,7 +50,8 @@ def row(key, **value):
 
 def test_record_is_late_from_the_end_of_the_grace_period(start):
     query = start(COUNTS + "CHANGES")
-    assert query.rows(order(11_999), order(9_999), order(12_000), order(9_999)) == [("a", 0, 1), ("a", 10_000, 2)]
+    rows = query.rows(order(11_999), order(9_999), order(12_000), order(9_999))
+    assert rows == [("a", 10_000, 1), ("a", 0, 1), ("a", 10_000, 2)]
     assert query.last.late == 1
     assert query.pipeline.state_rows() == 1
 
@@ -98,8 +99,8 @@ def test_retracted_doubles_leave_no_trace_in_a_sum(start):
     table = declare("TABLE", "id VARCHAR PRIMARY KEY, g INT, v DOUBLE")
     query = start("SELECT g, SUM(v * v) AS total FROM t GROUP BY g EMIT CHANGES", table)
     query.rows(row("kept", g=1, v=0.1), row("a", g=1, v=1e10), row("b", g=1, v=1e100), row("c", g=1, v=1e90))
-    assert query.rows(row("d", g=1, v=1e200), row("b")) == [(1, math.inf)]
-    assert query.rows(row("a"), row("c"), row("d")) == [(1, 0.1 * 0.1)]
+    assert query.rows(row("d", g=1, v=1e200), row("b")) == [(1, math.inf)] * 2
+    assert query.rows(row("a"), row("c"), row("d")) == [(1, math.inf), (1, math.inf), (1, 0.1 * 0.1)]
 
 
 def test_windowed_table_keeps_its_windows_through_a_filter(start):
@@ -124,9 +125,10 @@ def test_failing_expression_is_null_and_counted(start):
 def test_sum_that_overflows_is_null_until_it_fits_again(start, column_type, largest):
     stream = declare("STREAM", f"id VARCHAR KEY, v {column_type}")
     query = start("SELECT id, SUM(v) AS total FROM t GROUP BY id EMIT CHANGES", stream)
-    assert query.rows(*[row("k", v=largest)] * 3) == [("k", None)]
-    assert query.last.failed_rows == 1
-    assert query.rows(*[row("k", v=-largest)] * 2, row("k", v=-5)) == [("k", Decimal(largest - 5))]
+    assert query.rows(*[row("k", v=largest)] * 3) == [("k", largest), ("k", None), ("k", None)]
+    assert query.last.failed_rows == 2
+    rows = query.rows(*[row("k", v=-largest)] * 2, row("k", v=-5))
+    assert rows == [("k", None), ("k", largest), ("k", Decimal(largest - 5))]
 
 
 def test_unreadable_record_is_counted_with_its_place(start):

@@ -66,8 +66,8 @@ def test_small_step_scans_no_large_state(name, tmp_path):
         ]
 
     query = profiled_query(CASES[name].create("result"), tmp_path)
-    query.step(events(KEYS, 0))
-    query.step(events(KEYS, 1000))
+    query.step(events(KEYS, 0), merges_updates=True)
+    query.step(events(KEYS, 1000), merges_updates=True)
     query.step(events(3, 1250))
     assert query.database.scanned_rows >= KEYS
 
@@ -119,4 +119,7 @@ def test_large_group_is_merged_within_the_default_memory(name, tmp_path):
     query = SteppedQuery(plan_of_text(CASES[name].create("result")), tmp_path)
     for _ in range(2):
         values = ({"customer": "c", "region": "n", "amount": 50 * key, "credit": 50 * key} for key in range(KEYS))
-        assert len(query.rows(*(OracleEvent(topic, 0, 0, f"k{key}", value) for key, value in enumerate(values)))) == 1
+        query.step(
+            [OracleEvent(topic, 0, 0, f"k{key}", value) for key, value in enumerate(values)], merges_updates=True
+        )
+        assert len(query.pipeline.rows()) == 1

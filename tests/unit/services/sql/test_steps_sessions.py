@@ -113,7 +113,8 @@ def test_one_partition_follows_the_model_in_any_steps(grace_ms, steps, tmp_path,
 
 def test_overdue_records_move_the_start_of_an_open_session_one_after_another(tmp_path):
     query = counting(tmp_path, "10 MILLISECONDS, GRACE PERIOD 0 SECONDS")
-    assert changes(query, *map(order, (100, 90, 70, 80, 70, 59))) == [("a", 70, 100, 4)]
+    updates = changes(query, *map(order, (100, 90, 70, 80, 70, 59)))[::2]
+    assert updates == [("a", 100, 100, 1), ("a", 90, 100, 2), ("a", 80, 100, 3), ("a", 70, 100, 4)]
     assert query.last.late == 2
 
 
@@ -121,7 +122,12 @@ def test_push_query_names_the_session_of_a_tombstone(tmp_path):
     text = "SELECT item, WINDOWSTART, WINDOWEND, COUNT_DISTINCT(amount) FROM orders WINDOW SESSION (1 SECOND)"
     query = SteppedQuery(plan_of_text(f"{text} GROUP BY item EMIT CHANGES"), tmp_path)
     query.rows(order(100))
-    assert query.rows(order(200), order(300, amount=2)) == [("a", 100, 100, None), ("a", 100, 300, 2)]
+    assert query.rows(order(200), order(300, amount=2)) == [
+        ("a", 100, 100, None),
+        ("a", 100, 200, 1),
+        ("a", 100, 200, None),
+        ("a", 100, 300, 2),
+    ]
 
 
 def step_with_keys(query, *records):
@@ -144,7 +150,7 @@ def test_table_of_sessions_is_regrouped_without_its_replaced_sessions(tmp_path):
     text = "CREATE TABLE s AS SELECT item, COUNT(*) AS visits FROM visits GROUP BY item"
     query = SteppedQuery(plan_of_text(text, [VISITS.format("TABLE", "PRIMARY KEY")]), tmp_path)
     given = [(session_key("a", 1, end), value) for end, value in ((1, b"{}"), (2, b"{}"), (3, b"{}"), (1, None))]
-    assert step_with_keys(query, *given) == ([(b"a", b'{"VISITS":2}')], 0)
+    assert step_with_keys(query, *given) == ([(b"a", b'{"VISITS":%d}' % count) for count in (1, 2, 3, 2)], 0)
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,7 @@ from logctl.services.sql.model.ksql.type_rules import is_nested, struct_fields
 _MAX_SUMMED_DIGITS: Final = 26
 # As a fixed-point number, a double below _FIXED_POINT has this many bits on either side of the point.
 _FIXED_POINT: Final = f"{float(1 << 80)!r}::DOUBLE"
-_ENTRIES: Final = "flatten(list({0}))"
+_ENTRIES: Final = "flatten(list({0}){1})"
 _MOMENTS: Final = {
     "n": "_p.n",
     "sx": "_p.sx + _p.n * {dx}",
@@ -33,22 +33,28 @@ with the share of a part `_p`, whose center is `dx` and `dy` away from the commo
 
 
 class StateColumn(NamedTuple):
-    """`of_row`: the contribution of one row. `merge`: an aggregate that combines the contributions at `{0}`.
-    `merge_states`: combines a group's state with the contributions of a step, if `merge` does not."""
+    """`of_row`: the contribution of one row. `merge`: combines the contributions at `{0}`, and skips nulls; each of its
+    aggregate calls ends with `{1}`, the place of an OVER clause. `merge_all`: replaces `merge` for all of a group's
+    contributions so far."""
 
     name: str
     type: str
     of_row: str
-    merge: str = "sum({0})"
-    merge_states: str | None = None
+    merge: str = "sum({0}){1}"
+    merge_all: str | None = None
+    is_double_sum: bool = False
 
     @property
-    def over_rows(self) -> str:
-        return f"CAST({self.merge.format(self.of_row)} AS {self.type}) AS {self.name}"
+    def contribution(self) -> str:
+        return f"CAST({self.of_row} AS {self.type}) AS {self.name}"
 
     @property
-    def over_states(self) -> str:
-        return f"CAST({(self.merge_states or self.merge).format(self.name)} AS {self.type}) AS {self.name}"
+    def merges_lists(self) -> bool:
+        return "list({0})" in self.merge
+
+    def merged(self, over: str = "", *, is_complete: bool = True) -> str:
+        merge = self.merge_all if is_complete and self.merge_all else self.merge
+        return f"CAST({merge.format(self.name, over)} AS {self.type}) AS {self.name}"
 
 
 class Accumulator(NamedTuple):
@@ -70,12 +76,12 @@ class _Argument(NamedTuple):
 
 def accumulator(call: AggregateCall, value: str, order_type: str, *, retracts: bool) -> Accumulator:
     """`value` names the column of the argument, and starts the names of the state's columns. Rows also have `_sign`,
-    and `_order` if the call `is_ordered`. `_sign` is -1 for a row that is retracted, and 0 for a row that only names
-    its group and whose arguments are null. COUNT_DISTINCT has its accumulators in `distinct_values`."""
+    and `_order` if the call `is_ordered`. `_sign` is -1 for a row that is retracted, and otherwise 1. COUNT_DISTINCT
+    has its accumulators in `distinct_values`."""
     if call.argument is None:
         return Accumulator([], "_rows")
     keeps_nulls = call.keeps_nulls or call.function in ("COLLECT_LIST", "COLLECT_SET", "HISTOGRAM", "ATTR")
-    is_given = "_sign <> 0" if keeps_nulls else f"{value} IS NOT NULL"
+    is_given = "true" if keeps_nulls else f"{value} IS NOT NULL"
     return _ACCUMULATORS[call.function](call, _Argument(value, call.argument.type, order_type, retracts, is_given))
 
 
@@ -103,7 +109,8 @@ def _sum(value: str, value_type: str, retracts: bool) -> Accumulator:
     """No sum overflows in the state: an error inside an aggregate would fail the whole step."""
     name = f"{value}_sum"
     if value_type == "DOUBLE":
-        return _reversible_sum(value) if retracts else Accumulator([StateColumn(name, "DOUBLE", value)], name)
+        column = StateColumn(name, "DOUBLE", value, is_double_sum=True)
+        return _reversible_sum(value) if retracts else Accumulator([column], name)
     sum_type, result = "HUGEINT", name
     if decimal := re.fullmatch(r"DECIMAL\((\d+), ?(\d+)\)", value_type):
         sum_type = f"DECIMAL(38,{decimal[2]})"
@@ -134,8 +141,8 @@ def _reversible_sum(value: str) -> Accumulator:
         for part, (part_type, condition, amount) in parts.items()
     }
     # The rounding errors of the other values end when the last of these values is retracted.
-    emptied = f"CASE WHEN sum({value}_others) = 0 THEN 0 ELSE sum({{0}}) END"
-    columns["other"] = columns["other"]._replace(merge_states=emptied)
+    emptied = f"CASE WHEN sum({value}_others){{1}} = 0 THEN 0 ELSE sum({{0}}){{1}} END"
+    columns["other"] = columns["other"]._replace(merge_all=emptied)
     return Accumulator(
         list(columns.values()),
         f"""CASE WHEN {value}_above > 0 AND {value}_below > 0 THEN 'nan'::DOUBLE
@@ -153,15 +160,16 @@ def _moments(call: AggregateCall, value: _Argument) -> Accumulator:
     sums = ", ".join(
         f"{field} := list_sum(list_transform(_m.parts, lambda _p: {share}))" for field, share in _MOMENTS.items()
     ).format(dx="(_p.x - _m.x)", dy="(_p.y - _m.y)")
-    center = ", ".join(f"{axis} := arg_max(({{0}}).{axis}, abs(({{0}}).n))" for axis in "xy")
-    merge = _let("_m", f"struct_pack(parts := list({{0}}), {center})", f"struct_pack(x := _m.x, y := _m.y, {sums})")
+    center = ", ".join(f"{axis} := arg_max(({{0}}).{axis}, abs(({{0}}).n)){{1}}" for axis in "xy")
+    parts = f"struct_pack(parts := list({{0}}){{1}}, {center})"
+    merge = _let("_m", parts, f"struct_pack(x := _m.x, y := _m.y, {sums})")
     column = StateColumn(
         name,
         f"STRUCT({', '.join(f'{field} DOUBLE' for field in fields)})",
         f"CASE WHEN {x} IS NOT NULL AND {y} IS NOT NULL THEN struct_pack({of_row}) END",
         merge,
         # Rounding errors end when the last value is retracted.
-        f"CASE WHEN sum({{0}}.n) > 0 THEN {merge} END",
+        f"CASE WHEN sum({{0}}.n){{1}} > 0 THEN {merge} END",
     )
     xx, yy, xy = (f"({name}.n * {name}.s{a}{b} - {name}.s{a} * {name}.s{b})" for a, b in ("xx", "yy", "xy"))
     if call.function == "CORRELATION":
@@ -186,7 +194,7 @@ def _sort_key(sql: str, type_: str) -> str:
 def _extreme(call: AggregateCall, value: _Argument) -> Accumulator:
     key = "{0}" if call.has_binary_order else _sort_key("{0}", value.type)
     merge = call.function + "({0})" if key == "{0}" else f"arg_{call.function.lower()}({{0}}, {key})"
-    extreme = StateColumn(f"{value.name}_extreme", value.type, value.name, merge)
+    extreme = StateColumn(f"{value.name}_extreme", value.type, value.name, merge + "{1}")
     return Accumulator([extreme], extreme.name)
 
 
@@ -199,7 +207,7 @@ def _by_offset(call: AggregateCall, value: _Argument) -> Accumulator:
         f"{value.name}_chosen",
         f"STRUCT(o {value.order_type}, v {value.type})",
         f"CASE WHEN {value.is_given} THEN {{'o': _order, 'v': {value.name}}} END",
-        ("arg_min" if is_earliest else "arg_max") + "({0}, ({0}).o)",
+        ("arg_min" if is_earliest else "arg_max") + "({0}, ({0}).o){1}",
     )
     return Accumulator([chosen], f"{chosen.name}.v")
 

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from logctl.services.sql.model.continuous.accumulators import Accumulator, StateColumn, accumulator
 from logctl.services.sql.model.continuous.distinct_values import DistinctValues
-from logctl.services.sql.model.continuous.inputs import QueryInput
+from logctl.services.sql.model.continuous.event_time import ALL_PARTITIONS, NO_TIME, ClosingTimes
+from logctl.services.sql.model.continuous.inputs import QueryInput, by_partition
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
 from logctl.services.sql.model.continuous.output import StepOutput
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, TimeWindow
+from logctl.services.sql.model.continuous.running_states import RunningStates
 from logctl.services.sql.model.continuous.step_tables import StepTables, evaluate
 
 
 class GroupAggregation:
-    """A step aggregates its rows by group, merges these groups with their state, and gives one change for each.
+    """Each row changes the state of its group and gives an update of the result, unless the step merges updates.
 
     Over a table the state also has the grouping values and arguments of each key, to retract them when the key changes.
     `order_type`: of the rows' `_order`."""
@@ -29,9 +31,11 @@ class GroupAggregation:
         self._results: dict[str, SqlExpression] = {}
         self._columns = [
             StateColumn("_rows", "BIGINT", "_sign"),
-            StateColumn("_time_ms", "BIGINT", "_time_ms", "max({0})"),
-            StateColumn("_is_in_result", "BOOLEAN", "false", "bool_or({0})"),
+            StateColumn("_time_ms", "BIGINT", "_time_ms", "max({0}){1}"),
+            StateColumn("_is_in_result", "BOOLEAN", "false", "bool_or({0}){1}"),
         ]
+        if plan.has_partition_time:
+            self._columns.append(StateColumn("_partition", "INTEGER", "_order.p", "max({0}){1}"))
         keys = {name: value.type for name, value in self._groups.items()}
         if plan.window is not None:
             keys[self._add_window(plan.window)] = "BIGINT"
@@ -62,7 +66,7 @@ class GroupAggregation:
             self._results[f"a{number}"] = SqlExpression(result, call.type)
 
     def _add_distinct_values(self, name: str, keys: dict[str, str]) -> Accumulator:
-        closing = next((column.of_row for column in self._columns if column.name == "_expires_ms"), None)
+        closing = [column for column in self._columns if column.name in ("_expires_ms", "_partition")]
         values = DistinctValues(self._tables, name, self._values[name].type, keys, closing)
         self._distinct.append(values)
         self.states.append(values.state)
@@ -72,99 +76,123 @@ class GroupAggregation:
         """Add the state columns of windows, and return the name of the key column that follows the grouping values."""
         self._window_end = f"_window_ms + {window.size_ms}"
         self._columns.append(
-            StateColumn("_expires_ms", "BIGINT", f"{self._window_end} + {window.grace_ms}", "max({0})")
+            StateColumn("_expires_ms", "BIGINT", f"{self._window_end} + {window.grace_ms}", "max({0}){1}")
         )
         return "_window_ms"
 
-    def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
+    def step(self, rows: str | None, previous_ms: ClosingTimes, closing_ms: ClosingTimes) -> None:
         if rows is not None:
-            source_rows = self._source_rows
-            self._update(self._stream_changes(rows) if source_rows is None else self._retract(rows, source_rows))
+            self._aggregate(rows)
         window = self._plan.window
-        if window and _closed_windows(window, watermark_ms) != _closed_windows(window, previous_watermark_ms):
-            self._close_windows(watermark_ms)
+        if window and any(
+            self._closings(window, time_ms) > self._closings(window, previous_ms.get(partition, NO_TIME))
+            for partition, time_ms in closing_ms.items()
+        ):
+            self._close_windows(str(closing_ms.get(ALL_PARTITIONS, f"{by_partition(closing_ms)}[_partition]")))
 
-    def _close_windows(self, watermark_ms: int) -> None:
+    def _closings(self, window: TimeWindow, time_ms: int) -> int:
+        """Return how often windows have closed up to this time."""
+        return max((time_ms - window.grace_ms - window.size_ms) // window.advance_ms + 1, 0)
+
+    def _close_windows(self, closing_time: str) -> None:
         for values in self._distinct:
-            values.state.remove_expired(watermark_ms)
+            values.state.remove_expired(closing_time)
         if not self._plan.emit_final:
-            self._state.remove_expired(watermark_ms)
-        elif self._state.take_expired(watermark_ms, "step_closed"):
-            self._evaluate_groups("step_closed")
-            self._emit()
+            self._state.remove_expired(closing_time)
+        elif self._state.take_expired(closing_time, "step_closed"):
+            self._emit_closed()
+
+    def _emit_closed(self) -> None:
+        self._evaluate_groups("step_closed")
+        self._emit("(FROM step_results WHERE _passes)", "_expires_ms, _time_ms")
+
+    @property
+    def _merges_updates(self) -> bool:
+        return self._tables.merges_updates or self._plan.emit_final
 
     @property
     def _is_grouped(self) -> str:
         """A row with a null grouping value belongs to no group."""
         return " AND ".join(["_passes", *(f"{name} IS NOT NULL" for name in self._groups)])
 
-    def _evaluate_stream(self, rows: str, carried: list[str]) -> None:
-        present = f"(FROM {rows} WHERE NOT _is_tombstone)"
-        self._tables.fill("step_evaluated", evaluate(present, self._values, carried, self._plan.where))
+    def _count_faults(self, is_late: str = "false") -> None:
+        self._tables.count_faults(
+            "step_evaluated", is_late, f"_passes AND NOT _has_failed AND NOT ({self._is_grouped})"
+        )
+
+    def _evaluated_stream(self, rows: str) -> str:
+        carried = ["_time_ms", "_arrival_ms", "_order"]
+        return evaluate(f"(FROM {rows} WHERE NOT _is_tombstone)", self._values, carried, self._plan.where)
 
     def _stream_changes(self, rows: str) -> str:
-        window = self._plan.window
-        carried = ["_time_ms"] if window is None else ["_time_ms", "_arrival_ms"]
-        if any(call.is_ordered for call in self._plan.aggregates):
-            carried.append("_order")
-        self._evaluate_stream(rows, carried)
-        changes = f"SELECT *, 1 AS _sign FROM step_evaluated WHERE {self._is_grouped}"
+        window, count = self._plan.window, self._tables.fill("step_evaluated", self._evaluated_stream(rows))
+        changes = (
+            f"SELECT *, 1 AS _sign, _order AS _place, true AS _is_shown FROM step_evaluated WHERE {self._is_grouped}"
+        )
         if window is None:
-            self._tables.count_faults("step_evaluated")
+            self._count_faults()
             return changes
         first_open = _first_window(window, f"greatest(_time_ms, _arrival_ms - {window.grace_ms})")
-        is_late = f"{self._is_grouped} AND {first_open} > {_first_window(window, '_time_ms')}"
-        self._tables.count_faults("step_evaluated", is_late)
+        self._count_faults(f"{self._is_grouped} AND {first_open} > {_first_window(window, '_time_ms')}")
         if window.advance_ms == window.size_ms:
             return f"SELECT *, {first_open} AS _window_ms FROM ({changes}) WHERE _window_ms <= _time_ms"
+        self._tables.expect_rows(count * window.size_ms // window.advance_ms)
         starts = f"generate_series({first_open}, _time_ms, {window.advance_ms})"
         return f"SELECT *, unnest({starts}) AS _window_ms FROM ({changes})"
 
-    def _retract(self, rows: str, source_rows: KeyedState) -> str:
-        """The last row of each key in this step is added, and the key's earlier row is subtracted."""
+    def _table_changes(self, rows: str, source_rows: KeyedState) -> str:
+        """Return changes that add each row, and subtract it at the next record of its key. A row that stays in its
+        group gives one update."""
         carried = ["_key", "_time_ms", "_order", "_is_tombstone"]
         evaluated = evaluate(rows, self._values, carried, self._plan.where, keeps_rejected=True)
-        self._tables.fill(
-            "step_evaluated",
-            f"""SELECT * REPLACE (_has_failed AND NOT _is_tombstone AS _has_failed),
-                row_number() OVER (PARTITION BY _key ORDER BY _order DESC) = 1 AS _is_last FROM ({evaluated})""",
-        )
-        self._tables.count_faults("step_evaluated")
+        present = ", ".join(f"{flag} AND NOT _is_tombstone AS {flag}" for flag in ("_has_failed", "_passes"))
+        self._tables.fill("step_evaluated", f"SELECT * REPLACE ({present}) FROM ({evaluated})")
+        self._count_faults()
         source_rows.take("step_evaluated", "step_retracted")
-        added = f"(FROM step_evaluated WHERE _is_last AND NOT _is_tombstone AND {self._is_grouped})"
-        source_rows.insert(added)
-        changes = f"""SELECT {source_rows.columns}, _time_ms, 1 AS _sign FROM {added}
-            UNION ALL SELECT old.*, new._time_ms, -1 FROM step_retracted AS old
-            JOIN step_evaluated AS new ON old._key IS NOT DISTINCT FROM new._key WHERE _is_last"""
-        if not self._plan.keeps_empty_groups:
-            return changes
-        # A row that this step has also replaced leaves its group behind, as it would in smaller steps.
-        replaced = f"FROM step_evaluated WHERE NOT _is_last AND NOT _is_tombstone AND {self._is_grouped}"
-        return f"({changes}) UNION ALL BY NAME SELECT {', '.join(self._groups)}, _time_ms, 0 AS _sign {replaced}"
+        group = f"CASE WHEN {self._is_grouped} THEN struct_pack({', '.join(self._groups)}) END"
+        self._tables.fill(
+            "step_versions",
+            f"""SELECT *, lead(_place) OVER by_key AS _next_place, lead(_time_ms) OVER by_key AS _next_ms,
+                lead({group}) OVER by_key IS DISTINCT FROM {group} AS _leaves_group
+            FROM (SELECT *, _order AS _place FROM step_evaluated
+                UNION ALL BY NAME SELECT *, true AS _passes FROM step_retracted)
+            WINDOW by_key AS (PARTITION BY _key ORDER BY _place NULLS FIRST) QUALIFY {self._is_grouped}""",
+        )
+        source_rows.insert("(FROM step_versions WHERE _next_ms IS NULL)")
+        return f"""SELECT {source_rows.columns}, _time_ms, 1 AS _sign, _place, true AS _is_shown
+            FROM step_versions WHERE _time_ms IS NOT NULL UNION ALL
+            SELECT {source_rows.columns}, _next_ms, -1, _next_place, _leaves_group
+            FROM step_versions WHERE _next_ms IS NOT NULL"""
 
-    def _update(self, changes: str) -> None:
-        changes = " UNION ALL BY NAME ".join([changes, *(values.add(changes) for values in self._distinct)])
-        grouping = f"GROUP BY {', '.join(self._keys)}" if self._keys else "HAVING count(*) > 0"
-        over_rows = ", ".join([*self._keys, *(column.over_rows for column in self._columns)])
-        if not self._tables.fill("step_groups", f"SELECT {over_rows} FROM ({changes}) {grouping}"):
-            return
-        merged = "step_groups"
-        if self._state.take("step_groups", "step_earlier_groups"):
-            over_states = ", ".join([*self._keys, *(column.over_states for column in self._columns)])
-            merged = f"(SELECT {over_states} FROM (FROM step_earlier_groups UNION ALL FROM step_groups) {grouping})"
-        self._store(merged)
-
-    def _store(self, merged: str) -> None:
-        """Put the changed groups into the state, and give their changes unless these wait for EMIT FINAL."""
+    def _aggregate(self, rows: str) -> None:
+        source_rows, keys = self._source_rows, ", ".join(self._keys)
+        changes = self._stream_changes(rows) if source_rows is None else self._table_changes(rows, source_rows)
+        contributions = ", ".join(column.contribution for column in self._columns)
+        items = [f"SELECT {keys}, _place, _sign, _is_shown, {contributions} FROM ({changes})"]
+        items += [values.add(changes) for values in self._distinct]
+        if self._state.take(f"({changes})", "step_earlier_groups"):
+            items.append("SELECT *, false AS _is_shown FROM step_earlier_groups")
+        states = self._states_after(f"({' UNION ALL BY NAME '.join(items)})", self._keys)
         if self._plan.emit_final:
-            self._state.insert(merged)
+            self._state.insert(states)
             return
-        self._evaluate_groups(merged)
-        self._state.insert("(SELECT * REPLACE (_passes AS _is_in_result) FROM step_results WHERE _rows > 0 OR _passes)")
-        self._emit()
+        self._evaluate_groups(states, "_place", "_sign", "_is_last")
+        self._store_results("_is_last AND (_rows > 0 OR _passes)")
+        updates = "step_results"
+        if self._plan.having is not None or (source_rows is not None and not self._plan.keeps_empty_groups):
+            was_in_result = f"coalesce(lag(_passes) OVER (PARTITION BY {keys} ORDER BY _place), _is_in_result)"
+            updates = f"(FROM step_results QUALIFY _passes OR {was_in_result})"
+        self._emit(updates, "_place, _sign")
 
-    def _evaluate_groups(self, groups: str) -> None:
-        carried = [*self._keys, *(column.name for column in self._columns)]
+    def _states_after(self, items: str, keys: list[str]) -> str:
+        running = RunningStates(self._tables, keys, self._columns)
+        return running.after_all(items) if self._merges_updates else running.after_each(items)
+
+    def _store_results(self, condition: str) -> None:
+        self._state.insert(f"(SELECT * REPLACE (_passes AS _is_in_result) FROM step_results WHERE {condition})")
+
+    def _evaluate_groups(self, groups: str, *more_columns: str) -> None:
+        carried = [*self._keys, *(column.name for column in self._columns), *more_columns]
         bounds = ""
         if self._plan.window is not None:
             bounds = f', _window_ms AS "WINDOWSTART", {self._window_end} AS "WINDOWEND"'
@@ -179,16 +207,11 @@ class GroupAggregation:
         self._tables.fill("step_results", results)
         self._tables.count_faults("step_results")
 
-    def _emit(self) -> None:
-        """A group that was in the result, and no longer is, gets a tombstone."""
+    def _emit(self, results: str, order: str) -> None:
+        """Give the results in this order, and a tombstone for each that does not pass."""
         window = f", {self._window_end} AS _window_end_ms" if self._plan.window else ", NULL::BIGINT AS _window_ms"
-        changes = f"(SELECT *, NOT _passes AS _is_tombstone{window} FROM step_results WHERE _passes OR _is_in_result)"
-        order = ["_time_ms", "_is_tombstone DESC", *reversed(self._keys)]
-        if self._source_rows is not None:
-            # A row leaves its old group before it joins the new group.
-            same_group = " AND ".join(f"old.{key} IS NOT DISTINCT FROM changed.{key}" for key in self._keys) or "true"
-            order.insert(1, f"EXISTS (FROM step_retracted AS old WHERE {same_group}) DESC")
-        self._output.fill(f"{changes} AS changed", ", ".join(order))
+        changes = f"(SELECT *, NOT _passes AS _is_tombstone{window} FROM {results})"
+        self._output.fill(changes, ", ".join([order, "_window_ms", *self._groups]))
 
 
 def _grouping_value(value: SqlExpression) -> SqlExpression:
@@ -199,7 +222,3 @@ def _grouping_value(value: SqlExpression) -> SqlExpression:
 def _first_window(window: TimeWindow, time: str) -> str:
     """The start of the earliest window that ends after `time`. No window starts before 1970."""
     return f"(greatest({time} - {window.size_ms - window.advance_ms}, 0) // {window.advance_ms} * {window.advance_ms})"
-
-
-def _closed_windows(window: TimeWindow, watermark_ms: int) -> int:
-    return max((watermark_ms - window.grace_ms - window.size_ms) // window.advance_ms + 1, 0)

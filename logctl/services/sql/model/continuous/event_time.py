@@ -12,6 +12,10 @@ import duckdb
 
 # Precedes every ROWTIME.
 NO_TIME: Final = -1
+ALL_PARTITIONS: Final = -1
+
+ClosingTimes = dict[int, int]
+"""The time up to which windows are closed: for each partition of the source, or for ALL_PARTITIONS."""
 
 
 @dataclass

@@ -5,12 +5,11 @@ The stages of a step pass rows with these columns:
     l, r           structs with the columns of the source and the joined relation, so that `l."NAME"` finds a field
     _time_ms       ROWTIME
     _arrival_ms    the higher of the partition's stream time and the watermark when the record was read; only the
-                   watermark for a record that a query has written
+                   watermark for a record that a query has written. With time for each partition, the watermark counts
+                   only up to the partition's stream time
     _order         stream time, partition, offset: follows the offsets of a partition, and merges partitions by time
     _is_tombstone  the record's value is null
     _key           only for a table: identifies the row
-
-Rows lack `_arrival_ms` and `_order` if the query needs neither.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.services.sql.model.continuous.event_time import EventTime
+from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
 from logctl.services.sql.model.continuous.output import passes_key_on
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.continuous.step_tables import StepTables
@@ -45,7 +44,7 @@ class LoadedInput(NamedTuple):
 
 
 class QueryInput:
-    """`side`: a key of `plan.sides`. After `load`, the table or subquery `table` has the new rows."""
+    """`side`: a key of `plan.sides`. After `load`, `table` has the new rows."""
 
     def __init__(
         self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None, mask: str | None
@@ -61,8 +60,8 @@ class QueryInput:
         self.row_type = _struct_type(self._fields)
         self.key_type = _struct_type(self._key_fields)
         self._condition = "_key IS NOT NULL" if self.relation.kind == "TABLE" else "true"
-        self._needs_stream_time = _needs_stream_time(plan)
-        self.table = f"step_input_{side}" if self._needs_stream_time else self._decoded()
+        self._has_partition_time = plan.has_partition_time
+        self.table = f"step_input_{side}"
 
     def load(
         self, chunks: Sequence[RecordChunk], time: EventTime, derived_offsets: Mapping[tuple[str, int], int]
@@ -74,11 +73,9 @@ class QueryInput:
         view = f"step_decoded_{self.side}"
         unreadable = self._decoder.decode(self._tables.database, chunks, view, with_record_time=bool(self.written_ms))
         times_ms = time.stream_times_ms.setdefault(self.side, {})
-        rows = records - unreadable.count
-        if self._needs_stream_time:
-            derived = {number: at for (topic, number), at in derived_offsets.items() if topic == self.relation.topic}
-            readable, rows = rows, self._tables.fill(self.table, self._query(times_ms, time.watermark_ms, derived))
-            self._tables.failed_rows += readable - rows
+        derived = {number: at for (topic, number), at in derived_offsets.items() if topic == self.relation.topic}
+        rows = self._tables.fill(self.table, self._query(times_ms, time.watermark_ms, derived))
+        self._tables.failed_rows += records - unreadable.count - rows
         highest = f"SELECT ROWPARTITION, max(ROWTIME) FROM {view} WHERE {self._condition} GROUP BY 1"
         for partition, time_ms in self._tables.database.execute(highest).fetchall():
             times_ms[partition] = max(time_ms, times_ms.get(partition, time_ms))
@@ -93,10 +90,13 @@ class QueryInput:
         columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
         if self.relation.kind == "TABLE":
             columns.append(f"{_struct(self._key_fields)} AS _key")
-        arrival = f"greatest(_order.t, {watermark_ms})"
+        closed = str(watermark_ms)
+        if self._has_partition_time:
+            closed = f"least({closed}, coalesce({by_partition(times_ms)}[_order.p], {NO_TIME}))"
+        arrival = f"greatest(_order.t, {closed})"
         if derived_offsets:
             is_derived = f"_order.o >= {by_partition(derived_offsets)}[_order.p]"
-            arrival = f"CASE WHEN {is_derived} THEN {watermark_ms} ELSE {arrival} END"
+            arrival = f"CASE WHEN {is_derived} THEN {closed} ELSE {arrival} END"
         return f"SELECT *, {arrival} AS _arrival_ms FROM {self._decoded(*columns)}"
 
     def _decoded(self, *more_columns: str) -> str:
@@ -107,13 +107,6 @@ class QueryInput:
 def by_partition(numbers: dict[int, int]) -> str:
     """Return the SQL of a map with a number for each partition."""
     return f"MAP({list(numbers)}::INTEGER[], {list(numbers.values())}::BIGINT[])"
-
-
-def _needs_stream_time(plan: QueryPlan) -> bool:
-    """Only plain aggregates over a stream depend neither on time nor on order."""
-    if plan.window or plan.joins or plan.source.kind == "TABLE" or not (plan.group_by or plan.aggregates):
-        return True
-    return any(call.is_ordered for call in plan.aggregates)
 
 
 def _needs_record_time(plan: QueryPlan) -> bool:

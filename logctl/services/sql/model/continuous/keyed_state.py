@@ -123,10 +123,10 @@ class KeyedState:
         self.estimated_rows += count
         return count
 
-    def take_expired(self, time_ms: int, into: str) -> int:
+    def take_expired(self, time_ms: int | str, into: str) -> int:
         return self._move(f"_expires_ms <= {time_ms}", into)
 
-    def remove_expired(self, time_ms: int) -> None:
+    def remove_expired(self, time_ms: int | str) -> None:
         self.remove(f"_expires_ms <= {time_ms}")
 
     def remove(self, condition: str) -> None:

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import duckdb
 
 from logctl.services.sql.model.continuous.aggregation import GroupAggregation
-from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
+from logctl.services.sql.model.continuous.event_time import ALL_PARTITIONS, NO_TIME, ClosingTimes, EventTime
 from logctl.services.sql.model.continuous.inputs import FirstUnreadable, QueryInput
 from logctl.services.sql.model.continuous.join_parts import JoinTime
 from logctl.services.sql.model.continuous.join_sequence import JoinSequence
@@ -38,7 +38,7 @@ class StepResult(NamedTuple):
     """The counts are those of one step. `watermark_ms`: None until every partition has a stream time or is idle.
     `highest_ms`: the highest stream time of the inputs that move the watermark. `unmatched`: the records of streams
     for which a join has found no partner; None if the query has no join that counts them. `keyless`: the
-    records of tables that have no key, which are among the `failed_rows`."""
+    records of tables that have no key, which are among the `failed_rows`. `ungrouped` and `load`: see `StepTables`."""
 
     records_read: int = 0
     late: int = 0
@@ -49,6 +49,8 @@ class StepResult(NamedTuple):
     highest_ms: int = NO_TIME
     unmatched: int | None = None
     keyless: int = 0
+    ungrouped: int = 0
+    load: float = 0.0
 
 
 class QueryPipeline:
@@ -74,6 +76,7 @@ class QueryPipeline:
         self.state_changes = tables.changes
         self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in plan.sides]
         self._timed_topics = plan.timed_topics
+        self._has_partition_time = plan.has_partition_time
         self._output = StepOutput(tables, plan, schemas)
         self._joins = JoinSequence(tables, plan, self._inputs, created_ms)
         self.joined_rows: str | None = None
@@ -95,24 +98,29 @@ class QueryPipeline:
         watermark_limit_ms: int | None = None,
         derived_offsets: PartitionOffsets | None = None,
         preceding_offsets: PartitionOffsets | None = None,
+        merges_updates: bool = False,
+        can_shrink: bool = False,
     ) -> StepResult:
         """`chunks`: the new records by topic. `partitions`: (topic, partition) of all inputs. `idle`: the partitions
         that shall not hold the watermark back. `watermark_limit_ms`: the watermark does not rise above this time.
         `derived_offsets`: queries have written a partition from this offset on, so the order of these records makes
         none of them late. The caller limits the watermark by the progress of those queries.
         `preceding_offsets`: the joined tables' records before these offsets were there before the streams' records of
-        all later steps were written (see `TablePrecedence`).
+        all later steps were written (see `TablePrecedence`). `merges_updates`: an aggregate or a join of tables gives
+        only the last update of each key. `can_shrink`: the step may raise StepTooLarge; the caller then rolls back,
+        calls `state_rows`, and tries fewer records.
 
         To rebuild the state, replay the records with the committed watermark as the limit (-1 if there was none), call
         only those partitions idle that have been replayed to their end, and then call `restore_watermark`."""
-        self._tables.late = self._tables.failed_rows = self._tables.unmatched = 0
+        self._tables.begin_step(merges_updates=merges_updates, can_shrink=can_shrink)
         time = EventTime.load(self._database)
+        previous_ms = self._closing_times(time)
         loaded = [item.load(chunks.get(item.relation.topic, ()), time, derived_offsets or {}) for item in self._inputs]
         reached_ms = time.reached_ms(self._timed_topics, partitions, idle)
         if watermark_limit_ms is not None:
             reached_ms = min(reached_ms, watermark_limit_ms)
         is_quiet = all(topic not in self._timed_topics.values() for topic, _ in set(partitions).difference(idle))
-        self._run_stages([item.rows > 0 for item in loaded], time, reached_ms, is_quiet=is_quiet)
+        self._run_stages([item.rows > 0 for item in loaded], time, previous_ms, reached_ms, is_quiet=is_quiet)
         highest_ms = time.highest_ms(self._timed_topics)
         self._joins.forget_replaced(preceding_offsets or {}, highest_ms, time.watermark_ms - (0 if is_quiet else 1))
         return StepResult(
@@ -125,12 +133,15 @@ class QueryPipeline:
             highest_ms=highest_ms,
             unmatched=self._tables.unmatched if self._joins.counts_unmatched else None,
             keyless=sum(item.records - item.unreadable - item.rows for item in loaded),
+            ungrouped=self._tables.ungrouped,
+            load=self._tables.load,
         )
 
     def restore_watermark(self, watermark_ms: int | None) -> None:
         """End a replay: raise the watermark and remove the state that has expired by then, without any output."""
         reached_ms = NO_TIME if watermark_ms is None else watermark_ms
-        self._run_stages([False] * len(self._inputs), EventTime.load(self._database), reached_ms)
+        time = EventTime.load(self._database)
+        self._run_stages([False] * len(self._inputs), time, self._closing_times(time), reached_ms)
         self._output.count = 0
 
     def records(self) -> list[NewRecord]:
@@ -149,15 +160,25 @@ class QueryPipeline:
     def state_rows(self) -> int:
         return sum(state.count() for state in (*self._result.states, *self._joins.states))
 
+    def _closing_times(self, time: EventTime) -> ClosingTimes:
+        if not self._has_partition_time:
+            return {ALL_PARTITIONS: time.watermark_ms - self._joins.delay_ms}
+        return {number: min(time_ms, time.watermark_ms) for number, time_ms in time.stream_times_ms["l"].items()}
+
     def _run_stages(
-        self, has_rows: Sequence[bool], time: EventTime, reached_ms: int, *, is_quiet: bool = False
+        self,
+        has_rows: Sequence[bool],
+        time: EventTime,
+        previous_ms: ClosingTimes,
+        reached_ms: int,
+        *,
+        is_quiet: bool = False,
     ) -> None:
         self._output.count, self.joined_rows = 0, None
-        previous_ms = time.watermark_ms
-        has_risen = reached_ms > previous_ms
+        has_risen = reached_ms > time.watermark_ms
         if not (has_risen or any(has_rows) or (is_quiet and self._joins.states)):
             return
-        time.watermark_ms = max(previous_ms, reached_ms)
+        time.watermark_ms = max(time.watermark_ms, reached_ms)
         time.store(self._database)
         rows = self.joined_rows = self._joins.step(has_rows, JoinTime(time.watermark_ms, has_risen, is_quiet))
-        self._result.step(rows, previous_ms - self._joins.delay_ms, time.watermark_ms - self._joins.delay_ms)
+        self._result.step(rows, previous_ms, self._closing_times(time))

@@ -199,6 +199,13 @@ class QueryPlan(NamedTuple):
     sets_timestamps: bool = False
     keeps_empty_groups: bool = False
     """A group stays in the result when the last row of the table has left it."""
+    has_partition_time: bool = False
+    """A group's records are in one partition, so its windows close only when that partition's time has passed."""
+
+    @property
+    def can_merge_updates(self) -> bool:
+        """Whether the query is an aggregate or a join of tables, whose updates a step can merge."""
+        return not self.emit_final and bool(self.group_by or (self.joins and self.source.kind == "TABLE"))
 
     @property
     def inputs(self) -> tuple[SqlRelation, ...]:

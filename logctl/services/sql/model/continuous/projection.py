@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from logctl.services.sql.model.continuous.event_time import ClosingTimes
 from logctl.services.sql.model.continuous.inputs import QueryInput
 from logctl.services.sql.model.continuous.join_parts import either_side
 from logctl.services.sql.model.continuous.keyed_state import KeyedState
@@ -29,7 +30,7 @@ class RowProjection:
             self._passing = KeyedState(tables, "state_passing_keys", {"_key": source.key_type}, {})
         self.states = [] if self._passing is None else [self._passing]
 
-    def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
+    def step(self, rows: str | None, previous_ms: ClosingTimes, closing_ms: ClosingTimes) -> None:
         if rows is None:
             return
         carried = ["_time_ms", "_order", "_is_tombstone", "_window_ms", "_window_end_ms"]

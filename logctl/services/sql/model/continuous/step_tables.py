@@ -15,18 +15,39 @@ from logctl.services.sql.model.expression_text import without_isolation
 
 # An expression that only names a column cannot fail.
 _COLUMN: Final = re.compile(r'([lr]\d*\.)?("[^"]+"|\w+)')
+MAX_STEP_ROWS: Final = 250_000
+
+
+class StepTooLarge(Exception):
+    """The step would multiply its records into more rows than fit into memory. `load`: as in `StepTables`."""
+
+    def __init__(self, load: float) -> None:
+        super().__init__(f"a step would have {load:.1f} times the allowed number of rows")
+        self.load = load
 
 
 class StepTables:
-    """Also counts the late records, the failed rows and the records without a join partner of the current step."""
+    """Also has the counts of the current step. `ungrouped`: the rows with a null grouping value. `load`: the most rows
+    that a stage has expected, as a share of MAX_STEP_ROWS."""
 
     def __init__(self, database: duckdb.DuckDBPyConnection) -> None:
         self.database = database
         self.changes = StateChanges()
         self._statements = StatementCache()
-        self.late = 0
-        self.failed_rows = 0
-        self.unmatched = 0
+        self.begin_step()
+
+    def begin_step(self, *, merges_updates: bool = False, can_shrink: bool = False) -> None:
+        """Reset the counts. The arguments are those of `QueryPipeline.step`."""
+        self.late = self.failed_rows = self.unmatched = self.ungrouped = 0
+        self.load = 0.0
+        self.merges_updates = merges_updates
+        self._can_shrink = can_shrink
+
+    def expect_rows(self, rows: int) -> None:
+        """Note the size of a table before a stage fills it. Raises StepTooLarge."""
+        self.load = max(self.load, rows / MAX_STEP_ROWS)
+        if self.load > 1 and self._can_shrink:
+            raise StepTooLarge(self.load)
 
     def fill(self, table: str, query: str) -> int:
         """Replace a temporary table with the rows of `query`, and return their number."""
@@ -35,11 +56,13 @@ class StepTables:
     def row(self, query: str) -> tuple[Any, ...]:
         return self._statements.execute(self.database, query).fetchall()[0]
 
-    def count_faults(self, table: str, is_late: str = "false") -> None:
-        """`table` has the column `_has_failed`."""
-        failed_rows, late = self.row(f"SELECT sum(_has_failed::INTEGER), sum(({is_late})::INTEGER) FROM {table}")
+    def count_faults(self, table: str, is_late: str = "false", is_ungrouped: str = "false") -> None:
+        """Add the rows of `table`, which has the column `_has_failed`, to the counts."""
+        counts = ", ".join(f"sum(({condition})::INTEGER)" for condition in ("_has_failed", is_late, is_ungrouped))
+        failed_rows, late, ungrouped = self.row(f"SELECT {counts} FROM {table}")
         self.failed_rows += failed_rows or 0
         self.late += late or 0
+        self.ungrouped += ungrouped or 0
 
 
 def evaluate(

@@ -65,6 +65,8 @@ def plan_query(
     else:
         plan = with_existing_sink(plan, columns, _relation(relations, statement.name, select.position), select.position)
     _note_former_bytes(plan, rows.rules)
+    if plan.can_merge_updates:
+        rows.rules.keeps(FormerRule.MERGED_UPDATES)
     if joined_key is None or select.group_by or select.partition_by:
         return plan
     return with_joined_key(plan, joined_key, rows.rules)
@@ -169,7 +171,17 @@ def _plan_groups(
         keeps_empty_groups=plan.source.kind == "TABLE" and not rows.rules.keeps(FormerRule.EMPTY_GROUP_DELETED),
     )
     keys = [ResultKey((f"g{n}",), f"the GROUP BY {_label(node)}") for n, node in enumerate(select.group_by)]
-    return with_window(plan, select.window), columns, keys
+    plan = with_window(plan, select.window)
+    if plan.window and _groups_by_key(plan, rows) and not rows.rules.keeps(FormerRule.SHARED_TIME):
+        plan = plan._replace(has_partition_time=True)
+    return plan, columns, keys
+
+
+def _groups_by_key(plan: QueryPlan, rows: RowScope) -> bool:
+    """Return whether the grouping values include the source's key, and no join needs the time of other partitions."""
+    keys = {rows.inputs[0].column(column.name).sql for column in plan.source.key_columns}
+    has_only_lookups = all(join.right.kind == "TABLE" and not join.is_as_of for join in plan.joins)
+    return bool(keys) and keys <= {value.sql for value in plan.group_by} and has_only_lookups
 
 
 def _plan_partitioning(

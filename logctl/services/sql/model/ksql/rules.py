@@ -11,10 +11,12 @@ from typing import Final
 
 FIRST_VERSION: Final = 1
 CURRENT_VERSION: Final = 2
+"""Of streams and tables."""
+QUERY_VERSION: Final = 3
 
 
 class FormerRule(Enum):
-    """A rule of version 1. The value says what the query does, and what a new definition would do."""
+    """A rule of an earlier version. The value says what the query does, and what a new definition would do."""
 
     RECORD_TIMESTAMPS = (
         "The property TIMESTAMP sets ROWTIME only for later queries. "
@@ -57,11 +59,21 @@ class FormerRule(Enum):
 
     FUNCTIONS = "For some values, a new query gives other results from"
 
+    MERGED_UPDATES = (
+        "While no other query reads the result, a step writes only the last update of each key; a new query writes "
+        "every update."
+    )
+    SHARED_TIME = "Windows close for all partitions at once; in a new query each partition closes its own windows."
+
+
+_RULES_OF_VERSION_2: Final = (FormerRule.MERGED_UPDATES, FormerRule.SHARED_TIME)
+
 
 class QueryRules:
     """The rules for planning one statement. `kept`: the former rules that have affected the plan."""
 
-    def __init__(self, version: int = CURRENT_VERSION) -> None:
+    def __init__(self, version: int = QUERY_VERSION) -> None:
+        self._version = version
         self.is_first_version = version == FIRST_VERSION
         self.kept: set[FormerRule] = set()
         self._functions: set[str] = set()
@@ -69,10 +81,11 @@ class QueryRules:
     def keeps(self, rule: FormerRule, function: str = "") -> bool:
         """Return whether the former rule applies. Call this only where the rule affects the statement. `function`: the
         function, cast or operator, for the rule FUNCTIONS."""
-        if self.is_first_version:
+        is_kept = self._version < QUERY_VERSION if rule in _RULES_OF_VERSION_2 else self.is_first_version
+        if is_kept:
             self.kept.add(rule)
             self._functions.add(function)
-        return self.is_first_version
+        return is_kept
 
     def sentences(self) -> list[str]:
         """Return the descriptions of the kept rules."""
