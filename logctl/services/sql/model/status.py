@@ -86,6 +86,12 @@ class QueryStatus(NamedTuple):
     changelog_advice: str | None = None
     unmatched: int | None = None
     """The records without a partner in a join. None if the query has no join that counts them."""
+    ungrouped: int = 0
+    """The rows that were skipped because a grouping value was null."""
+    mistimed: int = 0
+    """The records and results that were left out because the result topic would refuse their time."""
+    last_drop_ms: int | None = None
+    """When `late`, `unreadable`, `failed_rows` or `mistimed` last rose."""
 
     def is_stale(self, now_ms: int) -> bool:
         """Whether no instance looks after the query: its instance has stopped, or the heartbeats have."""
@@ -115,7 +121,8 @@ def parse_status(value: bytes | None) -> QueryStatus | None:
         and all(isinstance(text, str | None) for text in (status.changelog_problem, status.changelog_advice))
         and isinstance(status.is_state_saved, bool | None)
         and isinstance(status.changelog_bytes, int | None)
-        and isinstance(status.unmatched, int | None)
+        and all(isinstance(count, int) for count in (status.ungrouped, status.mistimed))
+        and all(isinstance(number, int | None) for number in (status.unmatched, status.last_drop_ms))
         and isinstance(status.records_per_s, int | float)
     )
     return status if is_valid else None

@@ -32,6 +32,8 @@ VERSION: Final = 2
 """Version 1 has no changelog."""
 _REASON_CHARACTERS: Final = 240
 """Offset metadata may have 4,096 bytes by default, and JSON takes up to 6 for a character."""
+_LATER_TOTALS: Final = ("ungrouped", "mistimed", "last_drop_ms")
+"""Stored beside `totals`, where release 0.4.0 accepts no unknown field."""
 
 
 class PartitionProgress(NamedTuple):
@@ -54,6 +56,9 @@ class QueryTotals(NamedTuple):
     first_unreadable: str | None = None
     failed_rows: int = 0
     unmatched: int | None = None
+    ungrouped: int = 0
+    mistimed: int = 0
+    last_drop_ms: int | None = None
 
 
 class QueryCheckpoint(NamedTuple):
@@ -101,6 +106,7 @@ def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, OffsetAndMet
         if partition == head:
             fields |= {**checkpoint._asdict(), "partitions": len(checkpoint.partitions)}
             fields["totals"] = checkpoint.totals._asdict()
+            fields |= {name: fields["totals"].pop(name) for name in _LATER_TOTALS}
         text = json.dumps(fields, separators=(",", ":"), ensure_ascii=False)
         offsets[partition] = OffsetAndMetadata(progress.offset, text.encode(errors="backslashreplace").decode())
     return offsets
@@ -122,7 +128,8 @@ def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryC
         }
         fields = {name: head[name] for name in QueryCheckpoint._fields if name not in ("changelog", "sink_partitions")}
         fields["sink_partitions"] = int(head.get("sink_partitions", 0))
-        fields |= {"partitions": partitions, "totals": QueryTotals(**head["totals"])}
+        later_totals = {name: head[name] for name in _LATER_TOTALS if name in head}
+        fields |= {"partitions": partitions, "totals": QueryTotals(**head["totals"], **later_totals)}
         fields["fingerprint"] = head["fingerprint"] and StateFingerprint(*head["fingerprint"])
         fields["changelog"] = head.get("changelog") and ChangelogPosition.from_json(head["changelog"])
         checkpoint = QueryCheckpoint(**fields)

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 
 import duckdb
 
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
@@ -396,4 +396,7 @@ def _added(totals: QueryTotals, result: StepResult, records: Sequence[NewRecord]
         first_unreadable,
         totals.failed_rows + result.failed_rows,
         None if result.unmatched is None else (totals.unmatched or 0) + result.unmatched,
+        totals.ungrouped + result.ungrouped,
+        totals.mistimed,
+        now_ms() if result.late or result.unreadable or result.failed_rows else totals.last_drop_ms,
     )

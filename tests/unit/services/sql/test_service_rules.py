@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import random
 from pathlib import Path
 
@@ -43,7 +44,7 @@ def checkpoint(token: str, previous: str = "", read: int = 10, written: int = 0)
 
 def test_a_checkpoint_fits_the_metadata_of_offsets_and_is_read_back() -> None:
     most = (1 << 63) - 1
-    totals = QueryTotals(most, most, most, most, "t" * 300 + shortened("\0\ud800" * 5000), most)
+    totals = QueryTotals(most, most, most, most, "t" * 300 + shortened("\0\ud800" * 5000), *[most] * 5)
     fingerprint = StateFingerprint(most, most)
     full = QueryCheckpoint(PARTITIONS, "s" * 22, new_token(), new_token(), most, most, fingerprint, totals)
     span = ChangelogSpan(most, most, "d" * 64, most, most, most, most)
@@ -53,6 +54,7 @@ def test_a_checkpoint_fits_the_metadata_of_offsets_and_is_read_back() -> None:
     offsets = offsets_of(full)
     assert checkpoint_of(offsets) == full
     assert max(len(found.metadata.encode()) for found in offsets.values()) <= 4096
+    assert list(json.loads(offsets["a", 0].metadata)["totals"])[-1] == "unmatched", "0.4.0 accepts no further total"
 
 
 @pytest.mark.parametrize("partition", PARTITIONS)
