@@ -12,6 +12,7 @@ from support.generators.sql_oracle import OracleEvent, declarations
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.database import open_database
+from logctl.services.sql.model.formats.decoding import LATEST_TIME_MS
 from logctl.services.sql.model.ksql.parsing import parse_statement
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation
@@ -29,7 +30,13 @@ class SteppedQuery:
     """Gives events their offsets, and runs each step in a transaction. `file`: None keeps the state in memory."""
 
     def __init__(
-        self, plan: QueryPlan, folder: Path, *, partitions: int = 1, file: Path | None = None, created_ms: int = 0
+        self,
+        plan: QueryPlan,
+        folder: Path,
+        *,
+        partitions: int = 1,
+        file: Path | None = None,
+        created_ms: int = LATEST_TIME_MS,
     ) -> None:
         self._created_ms = created_ms
         self.partitions = [(relation.topic, number) for relation in plan.inputs for number in range(partitions)]

@@ -58,6 +58,7 @@ def dated_join(created_ms: int) -> OracleCase:
         AND (since <= o.seen OR (o.t >= {created_ms} AND written <= o.t))"""
     first = (
         "SELECT min(n) FROM v WHERE NOT deleted AND n IN (SELECT max(n) FROM v WHERE id = o.customer GROUP BY since)"
+        f" AND o.seen < {created_ms}"
     )
     return OracleCase(
         "STREAM",

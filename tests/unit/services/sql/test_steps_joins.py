@@ -75,6 +75,14 @@ def test_record_older_than_a_key_meets_its_first_version(start):
     assert (query.last.unmatched, query.last.late, query.pipeline.state_rows()) == (1, 0, 1)
 
 
+@pytest.mark.parametrize(("version", "met"), [(2, 1), (3, None)])
+def test_record_after_a_long_stop_meets_no_row_that_was_added_later(start, version, met):
+    query = start(LOOKUP.format("LEFT"), QueryRules(version), created_ms=100)
+    query.catch_up(row("x", 50 * HOUR_MS, 1), row("a", 99, 7), row("a", 48 * HOUR_MS, 8))
+    assert query.pipeline.rows() == [(7, 1), (8, met)]
+    assert query.rows(row("a", 49 * HOUR_MS, 9)) == [(9, 1)]
+
+
 def test_record_out_of_order_meets_the_version_of_its_partitions_time(start):
     query = start(LOOKUP.format(""))
     query.rows(row("x", 10, 1), row("x", 20, 2))
@@ -93,7 +101,7 @@ def test_live_record_meets_the_current_row_whatever_its_time(start):
 @pytest.mark.parametrize("is_one_step", [False, True])
 @pytest.mark.parametrize(("kind", "met"), [("LEFT", [1, 2, 2, None, 3]), ("ASOF LEFT", [1] * 5)])
 def test_record_with_an_old_time_meets_the_row_that_was_written_before_it(start, kind, met, is_one_step):
-    query = start(f"SELECT x.v FROM ta {kind} JOIN x ON ta.k = x.k EMIT CHANGES")
+    query = start(f"SELECT x.v FROM ta {kind} JOIN x ON ta.k = x.k EMIT CHANGES", created_ms=0)
     table = [row("x", 1, 1), row("x", 100, 2), row("x", 110, None), row("x", 120, 3)]
     stream = [row("ta", written_ms, 7, ref=5) for written_ms in (99, 100, 109, 110, 130)]
     events = sorted(table + stream, key=lambda event: event.time_ms)
@@ -108,7 +116,7 @@ def test_records_from_before_the_query_are_ordered_by_time_alone(start):
 
 
 def test_versions_of_the_same_time_are_told_apart_by_when_they_were_written(start):
-    query = start("SELECT tx.v FROM a JOIN tx ON a.k = tx.k EMIT CHANGES")
+    query = start("SELECT tx.v FROM a JOIN tx ON a.k = tx.k EMIT CHANGES", created_ms=0)
     query.rows(row("tx", 10, 1, ref=900), row("tx", 20, 2, ref=900), row("tx", 20, 3, ref=800))
     query.rows(row("tx", 30, 4, ref=900))
     assert query.rows(*(row("a", time_ms, 7) for time_ms in (15, 25, 35, 900))) == [(1,), (3,), (4,), (4,)]
@@ -116,7 +124,8 @@ def test_versions_of_the_same_time_are_told_apart_by_when_they_were_written(star
 
 
 def test_pair_of_records_meets_the_row_that_was_written_before_the_later_record(start):
-    query = start("SELECT x.v FROM ta JOIN tb WITHIN 1 SECOND ON ta.k = tb.k JOIN x ON ta.k = x.k EMIT CHANGES")
+    select = "SELECT x.v FROM ta JOIN tb WITHIN 1 SECOND ON ta.k = tb.k JOIN x ON ta.k = x.k EMIT CHANGES"
+    query = start(select, created_ms=0)
     query.rows(row("x", 1, 1), row("x", 100, 2), row("x", 200, 3), row("ta", 50, 7, ref=5))
     assert query.rows(row("tb", 150, 8, ref=5)) == [(2,)]
 

@@ -29,7 +29,8 @@ class JoinSequence:
             if plan.source.kind == "TABLE":
                 stage = TableTableJoin(tables, join, left, right, inputs[0].key_type)
             elif join.right.kind == "TABLE":
-                stage = TableJoin(tables, join, left, right, _write_times(join, inputs, left, item, created_ms))
+                write_times = _write_times(join, inputs, left, item, created_ms)
+                stage = TableJoin(tables, join, left, right, write_times, created_ms if join.misses_new_keys else None)
             else:
                 stage = (FormerWindowedJoin if join.drops_expired else WindowedJoin)(tables, join, left, right)
             self._stages.append(stage)

@@ -142,6 +142,8 @@ class StreamJoin(NamedTuple):
     """Of a stream with a table: a record meets only the version that was valid at its ROWTIME."""
     is_foreign_key: bool = False
     """Of two tables: `left_key` is not the left table's key."""
+    misses_new_keys: bool = False
+    """Of a stream with a table: a record from after the query's creation does not meet a row that was added later."""
 
     @property
     def delay_ms(self) -> int:

@@ -34,6 +34,9 @@ class TableJoin:
     - Producers and queries may set old timestamps. So once the streams have caught up with a table's record,
       `forget_replaced` removes the version that this record has replaced.
 
+    From `absent_ms` on, a key has no row before its first version, as for a query that keeps up. A version without
+    columns stands for that absence, and is replaced like any other.
+
     In an as-of join a record meets only the version of its ROWTIME, so replaced versions stay for `history_ms`."""
 
     def __init__(
@@ -43,7 +46,9 @@ class TableJoin:
         left: JoinOperand,
         right: JoinOperand,
         write_times: WriteTimes | None,
+        absent_ms: int | None,
     ) -> None:
+        self._absent_ms = absent_ms
         self._write_times = write_times
         self._tables = tables
         self._join = join
@@ -85,6 +90,12 @@ class TableJoin:
         by_key = "PARTITION BY k ORDER BY _order NULLS FIRST"
         so_far = f"OVER ({by_key} ROWS UNBOUNDED PRECEDING)"
         new_written, kept_written = (self._write_times.table, "_written_ms") if self._write_times else ("0", "0")
+        if self._absent_ms is not None:
+            self._tables.row(
+                f"""INSERT INTO step_replaced (k, _is_tombstone, _from_ms) SELECT k, true, {self._absent_ms}
+                FROM step_table_changes ANTI JOIN step_replaced USING (k) WHERE k IS NOT NULL
+                GROUP BY k HAVING arg_min(_time_ms, _order) > {self._absent_ms}"""
+            )
         self._tables.fill(
             "step_versions",
             f"""SELECT k, {self._side}, _is_tombstone, _from_ms, lead(_from_ms) OVER ({by_key}) AS _until_ms,
@@ -122,7 +133,8 @@ class TableJoin:
             versions = _last_of_each(versions, "_from_ms")
         if has_later and not join.is_as_of:
             # A tombstone that a step may have removed counts as removed, so that the size of the steps has no effect.
-            choices += f" WHEN coalesce(version._from_ms <= _as_of_ms - {self._history_ms}, true) THEN later.{side}"
+            is_removed = f"version.{side} IS NOT NULL AND version._from_ms <= _as_of_ms - {self._history_ms}"
+            choices += f" WHEN version._from_ms IS NULL OR ({is_removed}) THEN later.{side}"
             later = (
                 f"ASOF LEFT JOIN (FROM {versions} WHERE NOT _is_tombstone) AS later "
                 "ON lookup.k = later.k AND lookup._as_of_ms < later._from_ms"

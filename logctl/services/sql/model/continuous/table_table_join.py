@@ -13,11 +13,13 @@ from logctl.services.sql.model.continuous.step_tables import StepTables, evaluat
 _IS_IN_RESULT: Final = {"INNER": "{0} AND {1}", "LEFT": "{0}", "RIGHT": "{1}", "FULL": "{0} OR {1}"}
 """By kind of join: whether a key has a result row, given whether it has a left row and a right row."""
 _UNCHANGED: Final = f"NULL::{ORDER_TYPE} AS _order, true AS _exists, true AS _existed"
+_PARTITIONS_PER_INPUT: Final = 1 << 20
+"""Each further input has lower partition numbers in `_order`, so its records come first among those of one time."""
 
 
 class TableTableJoin:
-    """A step gives one change for each key of the result whose left or right row has changed. The result has the key of
-    the left table; `key_type` is its type. A tombstone keeps the structs of both sides, which give its key columns.
+    """Each record meets the other table's rows as they were at its place in the order of both inputs. The result has
+    the left table's key, of type `key_type`. A tombstone keeps the structs of both sides, which give its key columns.
 
     `k` is the value that rows are joined on. A left row is found by its `_key`, and by `k` if that is a foreign key."""
 
@@ -48,37 +50,30 @@ class TableTableJoin:
     def step(self, left: str | None, right: str | None, time: JoinTime) -> str | None:
         if left is None and right is None:
             return None
-        left_columns, right_columns = f"{self._left.columns}, _key, k, _time_ms", f"{self._right.columns}, k, _time_ms"
         lefts, rights = [], []
         if left is not None:
-            self._take_changes(left, self._left, self._left_key, self._left_rows, "left")
-            had_other = "old.k IS DISTINCT FROM new.k OR _is_tombstone" if self._join.is_foreign_key else "false"
-            lefts.append(
-                f"""SELECT new.* EXCLUDE (_is_tombstone), NOT _is_tombstone AS _exists,
-                    old._key IS NOT NULL AS _existed, old._key IS NOT NULL AND ({had_other}) AS _has_moved
-                FROM step_left_changes AS new LEFT JOIN step_left_replaced AS old USING (_key)"""
-            )
+            lefts += self._take_changes(left, self._left, self._left_key, self._left_rows, "left")
         if right is not None:
-            self._take_changes(right, self._right, self._right_key, self._right_rows, "right")
-            rights.append(
-                f"""SELECT {right_columns}, _order, NOT _is_tombstone AS _exists,
-                k IN (SELECT k FROM step_right_replaced) AS _existed FROM step_right_changes WHERE k IS NOT NULL"""
-            )
-            referring = f"{self._referring_rows()} SEMI JOIN step_right_changes USING (k)"
-            lefts.append(f"SELECT {left_columns}, {_UNCHANGED}, false AS _has_moved FROM {referring}")
+            rights += self._take_changes(right, self._right, self._right_key, self._right_rows, "right")
+            lefts.append(f"FROM {self._referring_rows()} SEMI JOIN step_right_changes USING (k)")
         if left is not None:
-            rights.append(
-                f"SELECT {right_columns}, {_UNCHANGED} FROM {self._right_rows.candidates('step_left_changes')}"
-            )
-        count = self._tables.fill(self._joined, self._changes(*map(" UNION ALL BY NAME ".join, (lefts, rights))))
+            rights.append(f"FROM {self._right_rows.candidates('step_left_changes')}")
+        self._number_versions(_versions(lefts), _versions(rights))
+        changes = self._changes(*self._meeting_rows())
+        if self._tables.merges_updates:
+            changes = f"FROM ({changes}) QUALIFY row_number() OVER (PARTITION BY _key ORDER BY _order DESC) = 1"
+        count = self._tables.fill(self._joined, changes)
+        is_new_row = "_order IS NOT NULL AND _until IS NULL AND _exists"
         if left is not None:
-            self._left_rows.insert(f"(SELECT *, {_reference('k')} FROM step_left_changes WHERE NOT _is_tombstone)")
+            self._left_rows.insert(f"(SELECT *, {_reference('k')} FROM step_left_versions WHERE {is_new_row})")
         if right is not None:
-            self._right_rows.insert("(FROM step_right_changes WHERE NOT _is_tombstone AND k IS NOT NULL)")
+            self._right_rows.insert(f"(FROM step_right_versions WHERE {is_new_row})")
         return self._joined if count else None
 
-    def _take_changes(self, rows: str, operand: JoinOperand, key: SqlExpression, state: KeyedState, name: str) -> None:
-        """Put the last new row of each key into one table, and move the rows that they replace into another."""
+    def _take_changes(
+        self, rows: str, operand: JoinOperand, key: SqlExpression, state: KeyedState, name: str
+    ) -> list[str]:
+        """Take the rows that the new rows replace out of the state. Return queries for the new and the taken rows."""
         carried = [*operand.row_types, "_key", "_time_ms", "_is_tombstone"]
         keyed = evaluate(rows, {"k": key}, [*carried, "_order"])
         if self._join.is_foreign_key:
@@ -86,12 +81,59 @@ class TableTableJoin:
             self._tables.fill("step_keyed", f"SELECT * REPLACE ({has_failed}) FROM ({keyed})")
             self._tables.count_faults("step_keyed")
             keyed = "FROM step_keyed"
-        self._tables.fill(
-            f"step_{name}_changes",
-            f"""SELECT {", ".join(carried)}, k, {{'t': _order.t, 'p': _order.p, 'o': _order.o}} AS _order
-            FROM ({keyed}) AS keyed QUALIFY row_number() OVER (PARTITION BY _key ORDER BY keyed._order DESC) = 1""",
-        )
+        if self._tables.merges_updates:
+            keyed = f"FROM ({keyed}) QUALIFY row_number() OVER (PARTITION BY _key ORDER BY _order DESC) = 1"
+        shift = _PARTITIONS_PER_INPUT * len(self._left.row_types) if operand is self._right else 0
+        order = f"{{'t': _order.t, 'p': _order.p - {shift}, 'o': _order.o}} AS _order"
+        self._tables.fill(f"step_{name}_changes", f"SELECT {', '.join(carried)}, k, {order} FROM ({keyed})")
         state.take(f"step_{name}_changes", f"step_{name}_replaced")
+        stored = "*, _key AS k" if operand is self._left and not self._join.is_foreign_key else "*"
+        return [f"FROM step_{name}_changes", f"SELECT {stored} FROM step_{name}_replaced"]
+
+    def _number_versions(self, lefts: str, rights: str) -> None:
+        """Fill a table with the versions of each side. The right versions of a key have a `_number`, which is 0 for the
+        stored row. A left version meets the numbers from `_first` to `_last`. Raises StepTooLarge."""
+        shared = (
+            "k, _time_ms, _order, _exists, lag(_exists, 1, false) OVER w AS _existed, lead(_order) OVER w AS _until"
+        )
+        self._tables.fill(
+            "step_right_versions",
+            f"""SELECT {self._right.columns}, {shared}, count(_order) OVER w AS _number
+            FROM {rights} WHERE k IS NOT NULL WINDOW w AS (PARTITION BY k ORDER BY _order NULLS FIRST)""",
+        )
+        has_moved = "lag(k) OVER w IS DISTINCT FROM k OR NOT _exists" if self._join.is_foreign_key else "false"
+        self._tables.fill(
+            "step_left_versions",
+            f"""SELECT {self._left.columns}, _key, {shared}, _existed AND ({has_moved}) AS _has_moved
+            FROM {lefts} WINDOW w AS (PARTITION BY _key ORDER BY _order NULLS FIRST)""",
+        )
+        moments = """SELECT rowid AS _version, k, unnest([_order, _until]) AS _at FROM step_left_versions
+            UNION ALL BY NAME SELECT k, _order AS _at, _number FROM step_right_versions WHERE _number > 0"""
+        seen = "count(_number) OVER (PARTITION BY k ORDER BY _at NULLS LAST)"
+        self._tables.fill(
+            "step_spans",
+            f"""SELECT versions.*, if(_order IS NULL, 0, _lowest) AS _first,
+                if(_order IS NULL, _lowest, _highest) AS _last
+            FROM step_left_versions AS versions JOIN (SELECT _version, min(_seen) AS _lowest, max(_seen) AS _highest
+                FROM (SELECT _version, {seen} AS _seen FROM ({moments})) GROUP BY _version)
+                ON versions.rowid = _version""",
+        )
+        if self._join.is_foreign_key:
+            self._tables.expect_rows(self._tables.row("SELECT coalesce(sum(_last - _first), 0) FROM step_spans")[0])
+
+    def _meeting_rows(self) -> tuple[str, str]:
+        """Return queries for the left and the right rows. A changed row has the same `k` and `_meeting` as the
+        unchanged rows that it meets."""
+        left, right = f"{self._left.columns}, _key, k, _time_ms", f"{self._right.columns}, k, _time_ms"
+        return (
+            f"""SELECT {left}, _order, _exists, _existed, _has_moved, _first AS _meeting
+            FROM step_spans WHERE _order IS NOT NULL UNION ALL
+            SELECT {left}, {_UNCHANGED}, false, -unnest(generate_series(_first + 1, _last))
+            FROM step_spans WHERE _exists""",
+            f"""SELECT {right}, _order, _exists, _existed, -_number AS _meeting
+            FROM step_right_versions WHERE _order IS NOT NULL UNION ALL
+            SELECT {right}, {_UNCHANGED}, _number FROM step_right_versions WHERE _exists""",
+        )
 
     def _referring_rows(self) -> str:
         """Return the unchanged left rows whose right row has changed. There may be other rows too."""
@@ -112,9 +154,17 @@ class TableTableJoin:
         return f"""SELECT {key} AS _key, ({is_in_result("a._exists", "b._exists")}) IS NOT TRUE AS _is_tombstone,
                 {", ".join(structs)}, greatest(a._time_ms, b._time_ms) AS _time_ms,
                 struct_insert(greatest(a._order, b._order), k := {key}) AS _order
-            FROM ({lefts}) AS a {"LEFT" if self._join.is_foreign_key else "FULL"} JOIN ({rights}) AS b ON a.k = b.k
+            FROM ({lefts}) AS a {"LEFT" if self._join.is_foreign_key else "FULL"} JOIN ({rights}) AS b
+                ON a.k = b.k AND a._meeting = b._meeting
             WHERE (a._order IS NOT NULL OR b._order IS NOT NULL) AND (a._exists <> b._exists OR a._has_moved
                 OR ({is_in_result("a._exists", "b._exists")}) OR ({is_in_result("a._existed", "b._existed")}))"""
+
+
+def _versions(queries: list[str]) -> str:
+    """Return the new and the stored rows of one side. A stored row has no `_order`."""
+    new_columns = f"SELECT NULL::{ORDER_TYPE} AS _order, false AS _is_tombstone WHERE false"
+    rows = " UNION ALL BY NAME ".join([*queries, new_columns])
+    return f"(SELECT *, _is_tombstone IS NOT TRUE AS _exists FROM ({rows}))"
 
 
 def _reference(key: str) -> str:

@@ -91,7 +91,8 @@ def _narrowed(value: SqlExpression, type_: str) -> SqlExpression:
 
 def _with_times(join: StreamJoin, clause: JoinClause, rules: QueryRules) -> StreamJoin:
     if (within := clause.within) is None:
-        return join._replace(is_as_of=clause.is_as_of or rules.keeps(FormerRule.JOIN_AS_OF))
+        is_as_of = clause.is_as_of or rules.keeps(FormerRule.JOIN_AS_OF)
+        return join._replace(is_as_of=is_as_of, misses_new_keys=not (is_as_of or rules.keeps(FormerRule.LATER_KEYS)))
     before_ms, after_ms, grace_ms = within.before_ms, within.after_ms, within.grace_ms
     if clause.kind == "RIGHT":  # as in ksqlDB, the range lies around the right record
         before_ms, after_ms = after_ms, before_ms

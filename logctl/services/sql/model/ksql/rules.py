@@ -64,9 +64,10 @@ class FormerRule(Enum):
         "every update."
     )
     SHARED_TIME = "Windows close for all partitions at once; in a new query each partition closes its own windows."
+    LATER_KEYS = "After a stop, a record can meet a table's row that was added later; in a new query it meets no row."
 
 
-_RULES_OF_VERSION_2: Final = (FormerRule.MERGED_UPDATES, FormerRule.SHARED_TIME)
+_RULES_OF_VERSION_2: Final = (FormerRule.MERGED_UPDATES, FormerRule.SHARED_TIME, FormerRule.LATER_KEYS)
 
 
 class QueryRules:
