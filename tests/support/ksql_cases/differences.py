@@ -15,3 +15,6 @@ REASONS = {
     "reduce-map#2": "the result depends on the order of a Java hash map",
     **{f"suppress#{number}": _FIRST_WINDOW for number in (4, 6, 8, 12, 14)},
 }
+
+BY_TIME = "the case interleaves its topics otherwise than their timestamps, by which ksqlDB too reads a backlog"
+BACKLOG_REASONS = {}

@@ -1,4 +1,4 @@
-"""Defines the statements of a case, and runs its queries with one record in each step."""
+"""Defines the statements of a case, and runs its queries in steps."""
 
 import collections
 import pathlib
@@ -77,6 +77,24 @@ def define(case, schemas, topics):
     return definitions
 
 
+def steps_of(feed, plan, arrival):
+    """Return the chunks of each step by topic. `arrival`: 'single' records; one 'backlog'; or single records 'by time',
+    as Kafka Streams takes them from a backlog."""
+    offsets, times_ms, timed = collections.Counter(), collections.Counter(), []
+    right_first = [relation.topic for relation in reversed(plan.inputs)]
+    for topic, (key, value, time_ms), headers in feed:
+        numbers = np.zeros(1, np.int32), np.array([offsets[topic]], np.int64), np.array([time_ms], np.int64)
+        chunk = RecordChunk(*numbers, *(BinaryColumn.from_list([part]) for part in (key, value, headers)))
+        offsets[topic] += 1
+        times_ms[topic] = max(times_ms[topic], time_ms)
+        timed.append(((times_ms[topic], right_first.index(topic)), topic, chunk))
+    if arrival == "backlog":
+        return [{name: [chunk for _, topic, chunk in timed if topic == name] for name in offsets}]
+    if arrival == "by time":
+        timed.sort(key=lambda item: item[0])
+    return [{topic: [chunk]} for _, topic, chunk in timed]
+
+
 def run_query(query, case, registry, schemas, topics, notes):
     plan = plan_of(query)
     relations = {relation.topic: relation for relation in plan.inputs}
@@ -89,14 +107,12 @@ def run_query(query, case, registry, schemas, topics, notes):
     feed += [(topic, record, None) for topic in relations if topic not in given for record in topics[topic]]
     partitions, offsets = [(topic, 0) for topic in relations], collections.Counter()
     with tempfile.TemporaryDirectory() as folder, open_database(pathlib.Path(folder), threads=1) as database:
-        pipeline = QueryPipeline(database, plan, schemas)
-        for topic, (key, value, time_ms), headers in feed:
-            numbers = np.zeros(1, np.int32), np.array([offsets[topic]], np.int64), np.array([time_ms], np.int64)
-            chunk = RecordChunk(*numbers, *(BinaryColumn.from_list([part]) for part in (key, value, headers)))
-            offsets[topic] += 1
+        pipeline = QueryPipeline(database, plan, schemas, created_ms=0)
+        for chunks in steps_of(feed, plan, case["arrival"]):
+            offsets.update({topic: len(records) for topic, records in chunks.items()})
             read = {(name, 0): offset for name, offset in offsets.items()}  # the next record is not written yet
             database.begin()
-            result = pipeline.step({topic: [chunk]}, partitions, partitions, preceding_offsets=read)
+            result = pipeline.step(chunks, partitions, partitions, preceding_offsets=read)
             topics[plan.sink.topic] += [(r.key, r.value, r[3]) for r in pipeline.records()]
             database.commit()
             notes += ["late"] * result.late + ["failed row"] * result.failed_rows
