@@ -236,12 +236,16 @@ class SchemaRegistryClient:
     def set_level(self, subject: str | None, level: str | None) -> None:
         """The API removes a level only together with the other settings, so those are written again."""
         if level is None:
-            kept = self.other_config(subject)
-            self._find("DELETE", _path(subject, "/config"))
-            if kept:
-                self._call("PUT", _path(subject, "/config"), kept)
+            self.set_config(subject, self.other_config(subject), replace=True)
         else:
-            self._call("PUT", _path(subject, "/config"), {"compatibility": level})
+            self.set_config(subject, {"compatibility": level})
+
+    def set_config(self, subject: str | None, config: Mapping[str, Any], *, replace: bool = False) -> None:
+        """Write settings, with the level as `compatibility`. `replace` first removes all own settings."""
+        if replace:
+            self._find("DELETE", _path(subject, "/config"))
+        if config:
+            self._call("PUT", _path(subject, "/config"), dict(config))
 
     def other_config(self, subject: str | None) -> dict[str, Any]:
         """The subject's own settings besides the level, such as `normalize`."""

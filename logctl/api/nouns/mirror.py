@@ -52,7 +52,7 @@ class MirrorCommands(Commands):
         mirror: str | None = None,
         *,
         from_: str | None = None,
-        kind: Literal["topic", "group", "acl", "user", "quota", "subject"] | None = None,
+        kind: Literal["topic", "group", "acl", "user", "quota", "subject", "setting"] | None = None,
         status: Literal["copied", "excluded", "left_behind"] | None = None,
         source_lost: bool = False,
     ) -> Rows[rows.ListedAccountItem]:

@@ -42,12 +42,22 @@ _ExcludeGroups = Annotated[
         "Do not translate the offsets of the consumer groups that match this shell pattern; repeatable.",
     ),
 ]
+_ExcludeSubjects = Annotated[
+    list[str] | None,
+    _option(
+        "--exclude-subject",
+        "PATTERN",
+        "With --schemas: do not copy the subjects that match this shell pattern; repeatable.",
+    ),
+]
 _Prefix = Annotated[
     bool, typer.Option("--prefix", help="Name each copied topic SOURCE_ALIAS.TOPIC, as MirrorMaker does.")
 ]
-_Acls = Annotated[bool, typer.Option("--acls", help="Also copy the ACLs of the mirrored topics and groups.")]
+_Acls = Annotated[
+    bool, typer.Option("--acls", help="Also copy the ACLs of the mirrored topics and groups, and of transactional ids.")
+]
 _Schemas = Annotated[
-    bool, typer.Option("--schemas", help="Also copy the schemas of the mirrored topics, keeping the schema ids.")
+    bool, typer.Option("--schemas", help="Also copy the schema registry, with its schema ids and settings.")
 ]
 _NoMirrorMakerTopics = Annotated[
     bool,
@@ -171,7 +181,8 @@ def run_command(
     launch: ServiceLaunch,
     source: _From = None, target: _To = None,
     topics: _Topics = None, exclude: _Exclude = None, groups: _Groups = None, exclude_groups: _ExcludeGroups = None,
-    prefix: _Prefix = False, acls: _Acls = False, schemas: _Schemas = False, rate: _Rate = None,
+    prefix: _Prefix = False, acls: _Acls = False, schemas: _Schemas = False,
+    exclude_subjects: _ExcludeSubjects = None, rate: _Rate = None,
     once: _Once = False, dry_run: _DryRun = False, form: _Output = None, file: _File = None,
     mirror: _Mirror = None, source_alias: _SourceAlias = None, target_alias: _TargetAlias = None,
     replication_factor: _Replicas = None, no_mirror_maker_topics: _NoMirrorMakerTopics = False,
@@ -208,7 +219,7 @@ def run_command(
         "from": source, "to": target, "mirror": mirror, "source-alias": source_alias, "target-alias": target_alias,
         "topics": topics, "exclude": exclude, "groups": groups, "exclude-groups": exclude_groups,
         "prefix": prefix or None, "acls": acls or None, "schemas": schemas or None, "rate": rate,
-        "mirror-maker-topics": False if no_mirror_maker_topics else None,
+        "mirror-maker-topics": False if no_mirror_maker_topics else None, "exclude-subjects": exclude_subjects,
         "source-registry": source_registry, "target-registry": target_registry,
         "replication-factor": replication_factor, "session-timeout": session_timeout,
         "topic-interval": topic_interval, "group-interval": group_interval, "status-interval": status_interval,

@@ -20,7 +20,7 @@ from logctl.services.mirror.model.names import check_mirror_name
 
 _FIELDS: Final[Mapping[str, type]] = {
     "from": str, "to": str, "mirror": str, "source-alias": str, "target-alias": str,
-    "topics": list, "exclude": list, "groups": list, "exclude-groups": list,
+    "topics": list, "exclude": list, "groups": list, "exclude-groups": list, "exclude-subjects": list,
     "prefix": bool, "acls": bool, "schemas": bool, "source-registry": str, "target-registry": str,
     "replication-factor": int, "rate": str, "mirror-maker-topics": bool,
     "session-timeout": str, "topic-interval": str, "group-interval": str, "status-interval": str,
@@ -43,7 +43,8 @@ _RATES: Final = range(1024, 1 << 50)
 def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]:
     """The options that are set, by their names in a file. `given` is the command line, which takes precedence."""
     options = {} if path is None else _read_file(path)
-    for name, option in (("exclude", "--exclude"), ("exclude-groups", "--exclude-group")):
+    for name in ("exclude", "exclude-groups", "exclude-subjects"):
+        option = f"--{name.removesuffix('s')}"
         if given.get(name) and (dropped := [text for text in options.get(name, ()) if text not in given[name]]):
             output.warn(
                 f"{option} replaces the field `{name}` of {path}, so these exclusions no longer apply: "
@@ -109,6 +110,7 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
         excluded_topics=tuple(options.get("exclude", ())),
         groups=tuple(options.get("groups", "*")),
         excluded_groups=tuple(options.get("exclude-groups", ())),
+        excluded_subjects=tuple(options.get("exclude-subjects", ())),
         copies_acls=options.get("acls", False),
         copies_schemas=options.get("schemas", False),
         writes_mirror_maker_topics=options.get("mirror-maker-topics", True),
@@ -119,9 +121,12 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
 def _check_patterns(options: Mapping[str, Any]) -> None:
     topics = [*options.get("topics", ()), *options.get("exclude", ())]
     groups = [*options.get("groups", ()), *options.get("exclude-groups", ())]
-    if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups)) > _MAX_PATTERN_BYTES:
+    subjects = options.get("exclude-subjects", ())
+    if subjects and not options.get("schemas"):
+        raise UsageError("--exclude-subject requires --schemas")
+    if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups, *subjects)) > _MAX_PATTERN_BYTES:
         raise UsageError(
-            "the mirror's topic and consumer group patterns exceed 256 KiB in total",
+            "the mirror's patterns exceed 256 KiB in total",
             "give the mirror patterns such as 'orders-*' instead of long lists of topic or consumer group names",
         )
     for pattern in topics:

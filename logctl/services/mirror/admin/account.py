@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
@@ -10,11 +10,12 @@ from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.services.mirror.admin.account_acls import with_acls
+from logctl.services.mirror.admin.account_comparison import with_comparisons
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_reading import read_account
 from logctl.services.mirror.model.account_records import left_items, stored_account
-from logctl.services.mirror.model.account_rules import topic_rule, with_items
+from logctl.services.mirror.model.account_rules import with_items
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.pattern_checks import pattern_warnings
@@ -54,46 +55,34 @@ def source_account(
     plan: TopicsPlan | None = None,
     known: Mapping[str, bool | None] = MappingProxyType({}),
 ) -> SourceAccount:
-    """As `read_account`, with the ACLs and the schema subjects."""
+    """As `read_account`, with the comparison of both clusters' users, quotas, settings, ACLs and schemas."""
     source, target, deadline = reading.cluster, writing.cluster, writing.deadline
     account = read_account(source, target, definition, control, deadline, plan=plan, known=known)
-    account = with_acls(account, source, None if plan else target, definition, control, deadline)
+    account = with_comparisons(account, source, target, deadline)
+    account = with_acls(account, source, target, definition, control, deadline, plan)
     try:
         if find_service(reading, REGISTRY) is None:
-            return _without_subjects(account, "no schema registry is known for the source cluster")
+            return _without_subjects(account, definition, control, "no schema registry is known for the source cluster")
         if definition.copies_schemas:
-            topics = account.mirrored_topics()
-            return with_items(account, _subjects(reading, writing, definition, topics, is_planned=plan is not None))
+            from logctl.services.mirror.admin.account_schemas import with_schemas
+
+            return with_schemas(account, reading, writing, definition, is_planned=plan is not None)
         from logctl.services.registry.admin.connection import registry_of
 
         names = registry_of(reading.until(deadline.at_most(_SUBJECT_NAMES_S))).subjects(deleted=True)
     except Cancelled:
         raise
     except LogctlError as error:
-        return _without_subjects(account, error.message)
+        return _without_subjects(account, definition, control, error.message)
     reason = AccountReason.NOT_REQUESTED
     return with_items(account, (AccountItem(AccountKind.SUBJECT, name, reason, is_selected=False) for name in names))
 
 
-def _without_subjects(account: SourceAccount, reason: str) -> SourceAccount:
-    return account._replace(unlisted={**account.unlisted, AccountKind.SUBJECT: reason})
-
-
-def _subjects(
-    reading: Session, writing: Session, definition: MirrorDefinition, topics: Collection[str], *, is_planned: bool
-) -> list[AccountItem]:
-    from logctl.services.mirror.admin.schemas import subject_states
-
-    items = []
-    for name, state in subject_states(reading, writing, definition, topics).items():
-        item = AccountItem(AccountKind.SUBJECT, name)
-        if state.uncopied_topic is not None:
-            rule = topic_rule(definition, state.uncopied_topic)
-            reason = AccountReason.TOPICS_LEFT_BEHIND if rule is None else AccountReason.RULE
-            item = item._replace(reason=reason, detail=rule or "", is_selected=rule is None)
-        elif state.conflict:
-            item = item._replace(reason=AccountReason.STOPPED, detail=state.conflict)
-        elif state.lacks_versions and not is_planned:
-            item = item._replace(reason=AccountReason.NOT_YET)
-        items.append(item)
-    return items
+def _without_subjects(
+    account: SourceAccount, definition: MirrorDefinition, control: MirrorControl, reason: str
+) -> SourceAccount:
+    """Mark the subjects as unknown. The registry's topic stays copied if the mirror's last comparison found it so."""
+    stored = stored_account(control) if definition.copies_schemas else None
+    copied = {item.key: item for item in stored.items if item.is_copied_as_schemas} if stored else {}
+    items = tuple(copied.get(item.key, item) if item.is_registry_topic else item for item in account.items)
+    return account._replace(items=items).with_unlisted(AccountKind.SUBJECT, reason)

@@ -9,7 +9,7 @@ from logctl.admin.listings.listing import Listing, OfCluster
 
 
 class ListedAccountItem(TypedDict):
-    kind: Annotated[str, "topic, group, acl, user, quota or subject"]
+    kind: Annotated[str, "topic, group, acl, user, quota, subject or setting"]
     name: str
     status: Annotated[str, "the item's class: copied, excluded (by a rule of the operator) or left_behind"]
     reason: Annotated[str | None, "why the item is not copied, as a code such as service_topic"]
@@ -32,7 +32,7 @@ class ListedAccountItem(TypedDict):
 
 
 class AccountCounts(TypedDict):
-    kind: Annotated[str, "topic, group, acl, user, quota or subject"]
+    kind: Annotated[str, "topic, group, acl, user, quota, subject or setting"]
     copied: int
     excluded: int
     left_behind: Annotated[int, "includes the internal items"]

@@ -27,6 +27,11 @@ _UNSEEN_DENY: Final = (
     "the source's ACLs cannot be read, so topics or groups that a DENY hides from the user are unknown"
 )
 _IN_OTHER_TOPICS: Final = "offsets in topics that are not mirrored"
+_LABELS: Final[Mapping[AccountReason | None, str]] = {
+    AccountReason.NOT_YET: "not copied yet",
+    AccountReason.AT_FAILOVER: "added at the failover",
+    AccountReason.DIFFERS: "differs",
+}
 _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple[str, str]]] = {
     AccountReason.INTERNAL: ("internal to Kafka or to a mirror, and valid on one cluster only", ""),
     AccountReason.SERVICE_TOPIC: ("the state of a service", "add the exact name to the mirror's --topic options"),
@@ -51,9 +56,15 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
     (AccountReason.NOT_REQUESTED, AccountKind.ACL): ("the mirror runs without --acls", "add --acls"),
     AccountReason.NOT_REQUESTED: ("the mirror runs without --schemas", "add --schemas"),
     (AccountReason.NOT_SUPPORTED, AccountKind.ACL): (
-        "a mirror copies only the ACLs of topics and groups",
-        _BY_STATE.format("acls"),
+        "a mirror copies only the ACLs of topics, groups and transactional ids",
+        "add them on the target with `logctl acl grant`",
     ),
+    AccountReason.NARROWED: (
+        "narrowed to the mirrored names, so names that are created later are not covered",
+        "after the failover, add the pattern on the target with `logctl acl grant`",
+    ),
+    AccountReason.AT_FAILOVER: ("held back, so that applications do not write to the target yet", ""),
+    AccountReason.DIFFERS: ("the target has another value", "change the target if clients depend on it"),
     (AccountReason.NOT_SUPPORTED, AccountKind.GROUP): ("the target cluster cannot hold the group's offsets", ""),
     (AccountReason.NOT_SUPPORTED, AccountKind.USER): (
         "a cluster does not reveal credentials",
@@ -68,6 +79,10 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
     ),
     AccountReason.EARLIER_RELEASE: EARLIER_RELEASE,
     AccountReason.NOT_YET: ("not found by the mirror's last check of the source", "`logctl mirror run` copies them"),
+    (AccountReason.STOPPED, AccountKind.SUBJECT): (
+        "conflicts with the target's registry",
+        "resolve the conflict, or add --exclude-subject if no mirrored record uses the subject",
+    ),
     AccountReason.STOPPED: ("copying has stopped", "`logctl mirror status` shows the remedy"),
     AccountReason.NOT_MOVED: ("the offsets are not on the target", "`logctl mirror groups` shows the cause"),
     AccountReason.UNREADABLE: ("the offsets cannot be read", "the user needs Describe on the group and its topics"),
@@ -144,7 +159,7 @@ def account_lines(account: SourceAccount, all_items: str | None) -> list[str]:
 
 def account_warnings(account: SourceAccount) -> list[str]:
     """What a failover leaves although no --leave names it: the groups that read mirrored topics and are excluded, the
-    topics and groups that cannot be listed, and the records that were deleted on the target."""
+    topics and groups that cannot be listed, records deleted on the target, narrowed ACLs and differing values."""
     warnings = [
         f"the source cluster may have further {_NOUNS[kind]}s: {account.unlisted[kind]}"
         for kind in (AccountKind.TOPIC, AccountKind.GROUP)
@@ -158,6 +173,12 @@ def account_warnings(account: SourceAccount) -> list[str]:
         warnings.append(
             f"offsets in mirrored topics are not moved for {named_items(groups)} ({groups[0].detail}); on the target "
             "cluster, such a group starts as its auto.offset.reset says"
+        )
+    if narrowed := [item for item in account.items if item.reason is AccountReason.NARROWED]:
+        warnings.append(f"{named_items(narrowed)}: {'; '.join(explanation(narrowed[0]))}")
+    if differing := [item for item in account.items if item.reason is AccountReason.DIFFERS]:
+        warnings.append(
+            f"the clusters differ in {named_items(differing)}; `logctl mirror account -o wide` has the values"
         )
     return warnings
 
@@ -242,7 +263,7 @@ def _label_and_sentence(item: AccountItem) -> tuple[str, str]:
         return "needs a decision", "; ".join(explanation(item))
     if item.account_class is AccountClass.LEFT_BEHIND:
         contents = "records" if item.kind is AccountKind.TOPIC else "offsets"
-        label = "not copied yet" if item.reason is AccountReason.NOT_YET else "left behind"
+        label = _LABELS.get(item.reason, "left behind")
         if item.is_missing:
             label += f", {'with' if item.holds_data else 'perhaps with'} {contents}"
         elif item.kind is AccountKind.TOPIC and item.holds_data is False:
@@ -284,6 +305,7 @@ def account_document(account: SourceAccount, mirror: str, *, has_all_items: bool
 
 
 def _counts(account: SourceAccount) -> list[AccountCounts]:
+    """Count each kind. Only settings that differ are items, so settings have no row while all are equal."""
     counts = account.counts()
     internal = Counter(item.kind for item in account.items if item.reason is AccountReason.INTERNAL)
     return [
@@ -296,6 +318,7 @@ def _counts(account: SourceAccount) -> list[AccountCounts]:
             unlisted=account.unlisted.get(kind),
         )
         for kind in AccountKind
+        if kind is not AccountKind.SETTING or counts[kind, AccountClass.LEFT_BEHIND] or kind in account.unlisted
     ]
 
 

@@ -89,7 +89,8 @@ def account(
     *,
     source: _Source = None,
     kind: Annotated[
-        Literal["topic", "group", "acl", "user", "quota", "subject"] | None, Argument("Show only items of this kind.")
+        Literal["topic", "group", "acl", "user", "quota", "subject", "setting"] | None,
+        Argument("Show only items of this kind."),
     ] = None,
     status: Annotated[
         Literal["copied", "excluded", "left_behind"] | None, Argument("Show only items with this status.")
@@ -101,7 +102,7 @@ def account(
     """List every topic, group, ACL, user, quota and schema subject of the source: copied, excluded, or left behind.
 
     An item is excluded by a rule of the operator, such as --exclude. For an item that is left behind, -o wide shows the
-    cause and the remedy.
+    cause and the remedy. Settings of the brokers and of the schema registry are listed if the target differs.
     """
     from logctl.services.mirror.admin.account_view import list_account
 

@@ -28,7 +28,7 @@ from logctl.services.mirror.admin.partition_progress import (
 )
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
 from logctl.services.mirror.model.group_offsets import named_groups
-from logctl.services.mirror.model.instance_status import earlier_release_problem
+from logctl.services.mirror.model.instance_status import copies_as_0_4, earlier_release_problem
 from logctl.services.mirror.model.offset_map import OffsetTranslator
 from logctl.services.mirror.model.progress import PartitionStop, StopCause
 from logctl.services.mirror.model.source_history import SourceHistory
@@ -128,7 +128,7 @@ class CatchUp:
         warnings = [f"topic {one} was deleted on the source cluster; its copy may be incomplete" for one in deleted]
         has_records = not pending
         if has_records and not is_fenced and mirror.definition.copies_schemas:
-            pending = self._check_schemas({topic for topic, _ in logs.bounds}, deadline)
+            pending = self._check_schemas({topic for topic, _ in logs.bounds}, control, deadline)
         pending = pending or not_followed(self._source, self._target, mirror.definition, control, deadline)
         if pending and not is_running:
             reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
@@ -186,7 +186,7 @@ class CatchUp:
                 "stop the producers on the source cluster before the failover",
             )
 
-    def _check_schemas(self, topics: set[str], deadline: Deadline) -> str:
+    def _check_schemas(self, topics: set[str], control: MirrorControl, deadline: Deadline) -> str:
         """Records are copied sooner than their schemas. Raises FailoverRefused for schemas that cannot be copied."""
         from logctl.services.mirror.admin.schemas import SchemaCopier
 
@@ -200,7 +200,7 @@ class CatchUp:
             raise self.refusal(f"cannot check whether every schema is copied: {error.message}", hint) from error
         for problem in plan.problems:
             raise self.refusal(problem.problem, f"{problem.advice}; {_WITHOUT_SCHEMAS}")
-        return f"subject {plan.missing[0].subject} has a schema that is not copied yet" if plan.missing else ""
+        return (plan.as_0_4() if copies_as_0_4(control.instances.values(), now_ms()) else plan).pending
 
     def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:
         """Why the target's topics are not complete yet. Raises FailoverRefused if copied records are lost."""

@@ -64,7 +64,7 @@ class DryRunAcls(TypedDict):
     add: list[str]
     delete: list[str]
     held_back: Annotated[list[str], "ACLs that the mirror would not add on the target cluster until a failover"]
-    other_resources: Annotated[int, "number of the source cluster's ACLs not copied: they concern no topic or group"]
+    other_resources: Annotated[int, "number of the source's ACLs not copied: those of the cluster, tokens or users"]
 
 
 class DryRunSchemas(TypedDict):
@@ -291,6 +291,12 @@ def _schemas(
         return None
     failures.update((found.problem, OperationFailed(found.problem, found.advice)) for found in plan.problems)
     warnings += plan.warnings
+    warnings += [
+        f"the mirror would change the global {name} of the target's registry from {settings.target[name]} to {value}"
+        for settings in plan.settings
+        for name, value in settings.wanted.items()
+        if settings.subject is None and value != settings.target[name]
+    ]
     added = [f"{entry.subject}:{entry.version}" for entry in plan.missing]
     return DryRunSchemas(subjects=plan.subjects, add=added, reserved_ids=reserved)
 

@@ -13,10 +13,11 @@ from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
 from logctl.admin.wording import counted, listed
+from logctl.client.deadline import now_ms
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.account import mirror_account
-from logctl.services.mirror.admin.account_report import account_lines, account_warnings
+from logctl.services.mirror.admin.account_report import account_lines, account_warnings, named_items
 from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused, follow_hint
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
 from logctl.services.mirror.admin.group_handover import handover_plans
@@ -47,11 +48,12 @@ from logctl.services.mirror.admin.states import (
     joined_plans,
 )
 from logctl.services.mirror.admin.status import mirror_problems, reported_losses
-from logctl.services.mirror.model.account import ItemKey, SourceAccount
+from logctl.services.mirror.model.account import AccountKind, AccountReason, ItemKey, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
+from logctl.services.mirror.model.instance_status import copies_as_0_4
 
 _QUIET_PERIOD: Final = "2s"
 
@@ -118,6 +120,7 @@ class FailOverMirror(NamedTuple):
 
             warnings += schema_warnings(session, reading, mirror, account.mirrored_topics())
         warnings += [*waiting_lines(mirror.control), *acl_warnings(source, target, mirror, deadline)]
+        warnings += _earlier_release_warnings(mirror, account)
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stopping["left"] = leave_labels(left)
@@ -197,6 +200,19 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     change = Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE))
     step = Step("mirror.complete", sentence, MirrorArguments(mirror=name), Risk.DISRUPTIVE, (resource,))
     return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
+
+
+def _earlier_release_warnings(mirror: FoundMirror, account: SourceAccount) -> list[str]:
+    """Name the items that the failover cannot wait for, because the mirror's release may never copy them."""
+    kinds = AccountKind.ACL, AccountKind.SUBJECT, AccountKind.SETTING
+    lacking = [item for item in account.items if item.kind in kinds and item.reason is AccountReason.NOT_YET]
+    if not lacking or not copies_as_0_4(mirror.control.instances.values(), now_ms()):
+        return []
+    return [
+        f"the mirror has not copied {named_items(lacking)}: its release leaves out transactional ids, the subjects of "
+        "other topics and most settings of the registry; restart `logctl mirror run` with this release before the "
+        "failover, or set these items up on the target"
+    ]
 
 
 def _loss_warnings(session: Session, mirror: FoundMirror, account: SourceAccount) -> list[str]:

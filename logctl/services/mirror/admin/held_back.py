@@ -20,7 +20,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import running_statuses
-from logctl.services.mirror.model.acl_rules import denies_writes
+from logctl.services.mirror.model.acl_rules import denies_writes, is_transactional
 from logctl.services.mirror.model.acls import failover_acls, held_back_acls, narrowed_acls, plan_acls, surplus_acls
 from logctl.services.mirror.model.control import ControlReader, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -101,7 +101,12 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
             "if an ACL only served to stop writes to the source, remove it on the target with `logctl acl revoke` "
             "after the failover"
         )
-    if narrowed := narrowed_acls(control):
+    if left_out := sorted(filter(is_transactional, narrowed_acls(control))):
+        warnings.append(
+            f"these ACLs are left out, because they may cover the target's own transactional ids: {_named(left_out)}; "
+            "before transactional producers start, grant their ids with `logctl acl grant` on the target"
+        )
+    if narrowed := {acl: topic for acl, topic in narrowed_acls(control).items() if not is_transactional(acl)}:
         patterns = [f"{rule_of(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
         warnings.append(
             "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on the "

@@ -78,7 +78,7 @@ def chosen_items(account: SourceAccount, labels: Iterable[str]) -> set[ItemKey]:
 
 def _can_be_left(item: AccountItem) -> bool:
     is_left = item.account_class is AccountClass.LEFT_BEHIND and item.is_selected and not item.is_outstanding
-    return is_left or item.reason is AccountReason.LEFT_AT_FAILOVER
+    return is_left or item.is_copied_as_schemas or item.reason is AccountReason.LEFT_AT_FAILOVER
 
 
 def _nothing_to_leave(kind: AccountKind, name: str, item: AccountItem | None, names: Sequence[str]) -> OperationFailed:
@@ -130,7 +130,8 @@ def _leave_options(keys: Collection[ItemKey]) -> list[str]:
 
 def _copy_remedies(session: Session, definition: MirrorDefinition, items: Sequence[AccountItem]) -> list[str]:
     """One command for the items that an exact name selects, and a sentence for each other reason."""
-    topics = [item for item in items if item.reason is AccountReason.SERVICE_TOPIC][:_MAX_NAMES]
+    topics = [item for item in items if item.reason is AccountReason.SERVICE_TOPIC and not item.is_registry_topic]
+    topics = topics[:_MAX_NAMES]
     groups = [item for item in items if item.reason is AccountReason.RESERVED_NAME][:_MAX_NAMES]
     remedies = []
     if topics or groups:
@@ -149,7 +150,7 @@ def _copy_remedies(session: Session, definition: MirrorDefinition, items: Sequen
     )
     alike: dict[str, list[AccountItem]] = {}
     for item in items:
-        if item.reason in reasons:
+        if item.reason in reasons or item.is_registry_topic:
             alike.setdefault("; ".join(filter(None, explanation(item))), []).append(item)
     return [*remedies, *(f"{named_items(same, 3)}: {sentence}" for sentence, same in alike.items())]
 
@@ -168,6 +169,7 @@ def run_command_line(definition: MirrorDefinition, target: str) -> str:
         ("--exclude", definition.excluded_topics, ()),
         ("--group", definition.groups, ("*",)),
         ("--exclude-group", definition.excluded_groups, ()),
+        ("--exclude-subject", definition.excluded_subjects, ()),
     ):
         words += [word for pattern in patterns if patterns != default_patterns for word in (option, pattern)]
     flags = {

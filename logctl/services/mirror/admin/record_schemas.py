@@ -1,6 +1,6 @@
 """Finds the records whose schema ids the target's registry cannot resolve.
 
-Subjects follow their topics, but a record can have any id: a dead letter has the id of another topic's subject, and a
+A record can have the id of a subject that is excluded, or that conflicts with the target's registry. Besides, a
 record reaches the target before its schema does. `mirror verify` checks every copied record, and the failover the
 newest records of each partition.
 

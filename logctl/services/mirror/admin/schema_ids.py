@@ -34,7 +34,8 @@ _MAX_ID: Final = 2**31 - 1
 
 NO_IMPORT: Final = "the target's schema registry cannot import schemas with their ids, because it has no mode IMPORT"
 NO_IMPORT_ADVICE: Final = (
-    "run the mirror without --schemas, and let the clients keep the source's registry; or also copy the topic of the "
+    "run the mirror without --schemas, and let the clients keep the source's registry; or, only for a target cluster "
+    "on which no registry has run yet, also copy the topic of the "
     "source's registry by its exact name (--topic _schemas), and start the target's registry on that copy after the "
     "failover; Karapace takes new schemas only if the copy ends with a record, so first run "
     """`echo '{}' | logctl record produce _schemas --key '{"keytype":"NOOP","magic":0}'` on the target"""

@@ -1,24 +1,24 @@
 """Copies schemas between the registries of a mirror's clusters, with their ids, versions and references.
 
-`TOPIC-key` and `TOPIC-value` follow their topic, and get its prefix. Subjects that are named after no topic are always
-copied, because any record may have their ids. A subject that contradicts the target's registry is reported and left
-as it is, together with the subjects that refer to it. schema_ids.py keeps the registries from assigning the same ids,
-and schema_versions.py continues a subject that has grown on both sides.
+Every subject is copied unless it is excluded by name, because any record may have its ids. The comparison and the
+writer are those of `schema import`. A subject that contradicts the target's registry is reported and left as it is,
+together with the subjects that refer to it. schema_settings.py copies the settings, schema_ids.py keeps the registries
+from assigning the same ids, and schema_versions.py continues a subject that has grown on both sides.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import suppress
-from functools import partial
-from itertools import chain, groupby
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from itertools import chain
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
-from logctl.schemas.registry_client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
+from logctl.common.patterns import matches
+from logctl.schemas.registry_client import IMPORT, READ_ONLY_MODES, RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.services.mirror.admin.schema_ids import (
     NO_IMPORT,
     NO_IMPORT_ADVICE,
@@ -30,37 +30,71 @@ from logctl.services.mirror.admin.schema_ids import (
     lacks_import_mode,
     needed_placeholders,
 )
+from logctl.services.mirror.admin.schema_settings import ComparedSettings, SettingsComparison, write_settings
 from logctl.services.mirror.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.model.selection import is_prefixed_copy, is_requested
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order
 from logctl.services.registry.admin.register import until_visible
-from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, import_mode
+from logctl.services.registry.admin.settings import MODE
 from logctl.services.registry.admin.subjects import versions_by_subject
+from logctl.services.registry.admin.version_writer import VersionWriter
 
 _RECHECK_S: Final = 300.0
 """Between comparisons of a subject whose versions have not changed on the source."""
 _PROBE_S: Final = 5.0
-_DEFAULT_LEVEL: Final = "BACKWARD"
+_SETTINGS_S: Final = 3.0
+"""The time that one comparison spends on the settings of unchanged subjects, which cannot be read in bulk."""
+_UNRELATED: Final = (
+    "the subject's topic is not mirrored; `logctl mirror verify` finds copied records that use the subject, and "
+    "--exclude-subject ends this warning"
+)
 _CONFLICT_ADVICE: Final = (
     "records with the conflicting schema ids cannot be decoded correctly on the target; permanently delete the "
-    "target's conflicting subject if no record uses it, or leave out the topic of a subject TOPIC-key or TOPIC-value "
-    "with --exclude, or run the mirror without --schemas and let the clients keep the source's registry"
+    "target's conflicting subject if no record uses it, or leave out the source's subject with "
+    "--exclude-subject, or run the mirror without --schemas and let the clients keep the source's registry"
 )
 
 
 class SchemasPlan(NamedTuple):
-    """All subjects have the target's names. `gaps` are those without conflicts, and `levels` the compatibility levels
-    to set. `subjects` counts all selected subjects. `source_ids`: those of all subjects, selected or not."""
+    """`names` has the target's name for each subject of the source, or None if the subject is not selected. The other
+    fields use the target's names. `gaps` are those without conflicts. `source_ids`: those of all subjects.
+    `unrelated`: as in `WantedSubjects`; their conflicts are among the `warnings`, and are no `problems`."""
 
-    subjects: int
+    names: dict[str, str | None]
     gaps: list[SubjectGap]
-    levels: dict[str, str]
-    problems: list[MirrorProblem]
+    settings: list[ComparedSettings]
+    has_unread_settings: bool
+    conflicts: dict[str, MirrorProblem]
     source_ids: IdsByContext
     warnings: list[str]
+    unrelated: set[str]
+
+    @property
+    def subjects(self) -> int:
+        return sum(name is not None for name in self.names.values())
+
+    @property
+    def problems(self) -> list[MirrorProblem]:
+        return [problem for name, problem in self.conflicts.items() if name not in self.unrelated]
+
+    def as_0_4(self) -> SchemasPlan:
+        """Return the part of the plan that a mirror of release 0.4.0 carries out in its next round."""
+        gaps = [gap for gap in self.gaps if gap.missing and gap.subject.name not in self.unrelated]
+        return self._replace(gaps=gaps, settings=[])
+
+    @property
+    def pending(self) -> str:
+        """A sentence about something that the mirror has yet to write; empty if the target has everything."""
+        for gap in self.gaps:
+            if gap.missing or gap.undeleted:
+                change = "schema" if gap.missing else "soft deletion"
+                return f"subject {gap.subject.name} has a {change} that is not copied yet"
+        owners = [settings.owner for settings in self.settings if settings.is_pending]
+        return f"{owners[0]} has a setting that is not copied yet" if owners else ""
 
     @property
     def missing(self) -> list[RegisteredVersion]:
@@ -69,20 +103,14 @@ class SchemasPlan(NamedTuple):
 
 class WantedSubjects(NamedTuple):
     """`subjects`: by the source's name, as the target shall have them. `stored` and `present`: all subjects of the
-    source and of the target, with their soft-deleted versions."""
+    source and of the target, with their soft-deleted versions. `unrelated`: the target's names of the subjects that are
+    named after a topic that is not mirrored, and to which only such subjects refer."""
 
     subjects: dict[str, ExportedSubject]
     stored: dict[str, list[RegisteredVersion]]
     present: dict[str, list[RegisteredVersion]]
     warnings: list[str]
-
-
-class SubjectCopyState(NamedTuple):
-    """`uncopied_topic`: the topic with which the subject stays on the source. `conflict`: why it cannot be copied."""
-
-    uncopied_topic: str | None = None
-    conflict: str = ""
-    lacks_versions: bool = False
+    unrelated: set[str]
 
 
 def mirror_registries(
@@ -118,6 +146,7 @@ class SchemaCopier:
         self._target = target
         self._copied: dict[str, tuple[ExportedSubject, float]] = {}
         """The subjects that the target was seen to have, and when."""
+        self._settings_read_s: dict[str, float] = {}
         self._separated: tuple[IdsByContext, float] = {}, 0.0
         """The source's ids when the target's ids were last moved away from them, and when."""
 
@@ -130,7 +159,7 @@ class SchemaCopier:
         for sentence in plan.warnings:
             self._target.cluster.warn_operator(sentence)
         self._separate_ids(plan, deadline)
-        failures = _SchemaWriter(registry_of(self._target.until(deadline)), plan).run()
+        failures = _write(registry_of(self._target.until(deadline)), plan)
         for gap in plan.gaps:
             if gap.subject.name not in failures:
                 self._copied[gap.subject.name] = gap.subject, time.monotonic()
@@ -152,38 +181,85 @@ class SchemaCopier:
         cluster_id = cluster.cluster_id or cluster.refresh(deadline).cluster_id or ""
         return needed_placeholders(registry, plan.source_ids, plan.missing, cluster_id)
 
-    def plan(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> SchemasPlan:
-        """Writes nothing. `topics`: the mirrored topics, by the source's names."""
+    def plan(
+        self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline, *, is_quick: bool = False
+    ) -> SchemasPlan:
+        """Compare the registries. `topics`: the mirrored topics, by the source's names. The first plan is complete,
+        unless it `is_quick`: then a subject whose versions the target has verbatim counts as unchanged."""
         source, target = mirror_registries(self._source, self._target, deadline)
-        subjects, stored, present, warnings = wanted_subjects(source, target, definition, topics)
+        subjects, stored, present, warnings, unrelated = wanted = wanted_subjects(source, target, definition, topics)
         oldest_s = time.monotonic() - _RECHECK_S
         self._copied = {name: seen for name, seen in self._copied.items() if name in present and seen[1] > oldest_s}
         comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
         gaps = {
-            name: comparison.gap(subject)
+            name: comparison.gap(subject, lifts_mode=True)
             for name, subject in subjects.items()
             if subject.name not in self._copied or self._copied[subject.name][0] != subject
+            if not is_quick or present.get(subject.name) != subject.versions
         }
-        problems = _conflicts(target, gaps.values())
-        usable = {name: gap for name, gap in gaps.items() if gap.subject.name not in problems}
-        levels, ids = _levels(source, target, usable), ids_by_context(chain.from_iterable(stored.values()))
-        return SchemasPlan(len(subjects), list(usable.values()), levels, [*problems.values()], ids, warnings)
+        for name, gap in gaps.items():
+            if _is_of_other_topic(definition, topics, name) and not gap.missing:
+                gaps[name] = gap._replace(undeleted=())
+        conflicts = _conflicts(target, gaps.values())
+        both = SettingsComparison(source, target, copies_global=_copies_global_settings(definition, wanted))
+        live = [name for name, copy in subjects.items() if _is_live(copy) and copy.name not in conflicts]
+        settings = [
+            both.of_subject(name, subjects[name].name, is_followed=_follows_settings(definition, topics, wanted, name))
+            for name in self._due_subjects(live, gaps)
+        ]
+        return SchemasPlan(
+            names={
+                name: subjects[name].name if name in subjects else None for name in stored if not is_placeholder(name)
+            },
+            gaps=[gap for gap in gaps.values() if gap.subject.name not in conflicts],
+            settings=[both.of_registry, *settings],
+            has_unread_settings=len(settings) < len(live),
+            conflicts=conflicts,
+            source_ids=ids_by_context(chain.from_iterable(stored.values())),
+            warnings=warnings + [f"{conflicts[name].problem}; {_UNRELATED}" for name in conflicts if name in unrelated],
+            unrelated=unrelated,
+        )
+
+    def _due_subjects(self, names: Sequence[str], changed: Collection[str]) -> Iterator[str]:
+        """Yield the subjects whose settings are to be read: all `changed` subjects, and the others in turn."""
+        self._settings_read_s = read_s = {name: self._settings_read_s.get(name, 0.0) for name in names}
+        budget = Deadline(_SETTINGS_S)
+        for name in sorted(names, key=lambda name: (name in changed, read_s[name])):
+            if name in changed or not budget.expired:
+                read_s[name] = time.monotonic()
+                yield name
 
 
-def subject_states(
-    reading: Session, writing: Session, definition: MirrorDefinition, topics: Collection[str]
-) -> dict[str, SubjectCopyState]:
-    """Every subject of the source. Only a subject that the target does not have verbatim takes requests of its own."""
-    source, target = mirror_registries(reading, writing, writing.deadline)
-    subjects, stored, present, _ = wanted_subjects(source, target, definition, topics)
-    comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
-    gaps = {name: comparison.gap(copy) for name, copy in subjects.items() if present.get(copy.name) != copy.versions}
-    conflicts = _conflicts(target, gaps.values())
-    states = {name: SubjectCopyState(_topic_of(name, topics)) for name in stored if not is_placeholder(name)}
-    for name, copy in subjects.items():
-        conflict = conflicts[copy.name].problem if copy.name in conflicts else ""
-        states[name] = SubjectCopyState(None, conflict, name in gaps and bool(gaps[name].missing))
-    return states
+def _is_live(subject: ExportedSubject) -> bool:
+    return len(subject.deleted) < len(subject.versions)
+
+
+def _copies_global_settings(definition: MirrorDefinition, wanted: WantedSubjects) -> bool:
+    """Whether the target's registry is only a copy. A shared registry, and the original in a failback, are not."""
+    has_own_subjects = not all(map(is_placeholder, wanted.present.keys() - wanted.stored.keys()))
+    return not (definition.has_prefix or definition.reverses or has_own_subjects)
+
+
+def _follows_settings(definition: MirrorDefinition, topics: Collection[str], wanted: WantedSubjects, name: str) -> bool:
+    """Whether a subject's settings follow the source. Mirrors with a prefix may run in both directions, and would
+    overwrite each other's settings of a subject that gets no prefix."""
+    is_shared = definition.has_prefix and wanted.subjects[name].name == name
+    return wanted.subjects[name].name not in wanted.present or not (
+        is_shared or _is_of_other_topic(definition, topics, name)
+    )
+
+
+def _is_of_other_topic(definition: MirrorDefinition, topics: Collection[str], subject: str) -> bool:
+    """Whether the subject is named after a topic that is not selected. That topic may have moved in an earlier wave,
+    so a clean-up on the source must not reach the subject on the target."""
+    topic = _topic_of(subject, topics)
+    return topic is not None and not is_requested(definition, topic)
+
+
+def subject_rule(definition: MirrorDefinition, subject: str) -> str:
+    """Return the operator's rule that excludes the subject; empty if there is none."""
+    patterns = [pattern for pattern in definition.excluded_subjects if matches(subject, (pattern,))]
+    return f"--exclude-subject {patterns[0]}" if patterns else ""
 
 
 def wanted_subjects(
@@ -198,13 +274,38 @@ def wanted_subjects(
     stored, present = (versions_by_subject(registry, renew, deleted=True) for registry in (source, target))
     subjects = _read_subjects(source, stored, definition, topics)
     numbers: dict[tuple[str, int], int] = {}
-    for subject in subjects.values():
+    unrelated = _unrelated_subjects(subjects, topics)
+    for name, subject in subjects.items():
+        if subject.name in unrelated and _is_of_other_topic(definition, topics, name):
+            continue  # the target's applications may use its own latest version
         placeholder = context_of(subject.name) + PLACEHOLDER_SUBJECT
         reserved = min((entry.id for side in (stored, present) for entry in side.get(placeholder, ())), default=None)
         numbers.update(new_numbers(subject.versions, present.get(subject.name, ()), reserved))
     if numbers:
         subjects = {name: renumbered(subject, numbers) for name, subject in subjects.items()}
-    return WantedSubjects(subjects, stored, present, renumbering_warnings(numbers))
+    warnings = renumbering_warnings(numbers)
+    warnings += [
+        f"--exclude-subject {pattern} matches no subject of the source's registry"
+        for pattern in definition.excluded_subjects
+        if not any(matches(name, (pattern,)) for name in stored)
+    ]
+    warnings += [
+        f"subject {name} is copied despite {rule}, because a copied schema refers to it"
+        for name in subjects
+        if (rule := subject_rule(definition, name))
+    ]
+    return WantedSubjects(subjects, stored, present, warnings, unrelated)
+
+
+def _unrelated_subjects(subjects: Mapping[str, ExportedSubject], topics: Collection[str]) -> set[str]:
+    others = {subject.name: subject for subject in subjects.values()}
+    related = [
+        subjects[name].name for name in subjects if (topic := _topic_of(name, topics)) is None or topic in topics
+    ]
+    while related:
+        if subject := others.pop(related.pop(), None):
+            related += {reference.subject for entry in subject.versions for reference in entry.source.references}
+    return set(others)
 
 
 def _read_subjects(
@@ -225,8 +326,8 @@ def _read_subjects(
         references = tuple(one._replace(subject=renamed(one.subject)) for one in entry.source.references)
         return entry._replace(subject=renamed(entry.subject), source=entry.source._replace(references=references))
 
-    names = [name for name in stored if (topic := _topic_of(name, topics)) is None or topic in topics]
-    names = [name for name in names if not is_placeholder(name)]
+    names = [name for name in stored if not is_placeholder(name) and not subject_rule(definition, name)]
+    names = [name for name in names if not is_prefixed_copy(definition, _topic_of(name, topics) or "")]
     subjects: dict[str, ExportedSubject] = {}
     for name in names:  # grows by referenced subjects
         if name in stored and name not in subjects:
@@ -275,81 +376,40 @@ def _not_copied(subject: str, reason: str, advice: str) -> MirrorProblem:
     return MirrorProblem("schemas", f"schema subject {subject} is not copied: {reason}", advice)
 
 
-def _levels(
-    source: SchemaRegistryClient, target: SchemaRegistryClient, gaps: Mapping[str, SubjectGap]
-) -> dict[str, str]:
-    """A subject gets its own level where the effective levels differ, or the source's subject has one."""
-    source_default, target_default = (registry.level(None) or _DEFAULT_LEVEL for registry in (source, target))
-    levels = {}
+def _write(target: SchemaRegistryClient, plan: SchemasPlan) -> dict[str, MirrorProblem]:
+    """Carry out the plan, and return the refusals by subject. A refusal ends the import of its subject, and of the
+    subjects that refer to that subject. Settings come last, because a mode may be READONLY."""
+    failures: dict[str, MirrorProblem] = {}
+
+    @contextmanager
+    def attempt(subject: str, problem: str = "") -> Iterator[None]:
+        try:
+            yield
+        except (OperationFailed, AccessDenied) as error:
+            problem = problem or f"schema subject {subject} is not copied"
+            failures.setdefault(subject, MirrorProblem("schemas", f"{problem}: {error.message}", error.hint))
+        target.deadline.renew()
+
+    gaps = {gap.subject.name: gap for gap in plan.gaps}
+    written = {name for name, gap in gaps.items() if gap.missing or gap.undeleted}
     for name, gap in gaps.items():
-        own, present = source.level(name), gap.settings[COMPATIBILITY]
-        has_live_version = len(gap.subject.deleted) < len(gap.subject.versions)
-        if has_live_version and (own or source_default) != (present or (None if own else target_default)):
-            levels[gap.subject.name] = own or source_default
-        source.deadline.renew()
-    return levels
+        if gap.settings[MODE] == IMPORT or (name in written and gap.settings[MODE] in READ_ONLY_MODES):
+            with attempt(name):
+                target.set_mode(name, None)
+                gaps[name] = gap._replace(settings={**gap.settings, MODE: None})
+    for name, step in VersionWriter(target, list(gaps.values()), target.delete).steps():
+        for refusal in filter(None, (_refers_to_failure(entry, failures) for entry in gaps[name].missing)):
+            failures.setdefault(name, refusal)
+        if name not in failures:
+            with attempt(name):
+                _await_versions(target, name, {entry.version for entry in step})
+    for settings in plan.settings:
+        if settings.is_pending or settings.subject in written:
+            with attempt(settings.subject or "", f"the settings of {settings.owner} are not copied"):
+                write_settings(target, settings)
+    return failures
 
 
-class _SchemaWriter:
-    """A refusal ends the work on its subject, and on the subjects that refer to that subject."""
-
-    def __init__(self, registry: SchemaRegistryClient, plan: SchemasPlan) -> None:
-        self._registry = registry
-        self._plan = plan
-        self._gaps = {gap.subject.name: gap for gap in plan.gaps}
-        self._versions = [entry for gap in plan.gaps for entry in gap.subject.versions]
-        self._referenced = {(ref.subject, ref.version) for entry in self._versions for ref in entry.source.references}
-        self._failures: dict[str, MirrorProblem] = {}
-
-    def run(self) -> dict[str, MirrorProblem]:
-        """Returns the refusals by subject. Other versions are soft-deleted at once, because a later version may have
-        the same id; referenced versions only after their referrers."""
-        undeleted = {(name, version) for name, gap in self._gaps.items() for version in gap.undeleted}
-        for name, version in sorted(undeleted - self._referenced):
-            self._attempt(name, partial(self._registry.delete, name, version))
-        missing = self._plan.missing
-        for name, entries in groupby(missing, lambda entry: entry.subject):
-            self._attempt(name, partial(self._import, self._gaps[name], list(entries)))
-        live = (undeleted | {(entry.subject, entry.version) for entry in missing}) & self._referenced
-        for name, version, *_ in reversed(import_order(self._versions)):
-            if (name, version) in live and version in self._gaps[name].subject.deleted:
-                self._attempt(name, partial(self._registry.delete, name, version))
-        for name, gap in self._gaps.items():
-            self._attempt(name, partial(self._finish, gap))
-        return self._failures
-
-    def _attempt(self, subject: str, write: Callable[[], None]) -> None:
-        if subject not in self._failures:
-            try:
-                write()
-            except (OperationFailed, AccessDenied) as error:
-                self._failures[subject] = _not_copied(subject, error.message, error.hint)
-            self._registry.deadline.renew()
-
-    def _import(self, gap: SubjectGap, entries: Sequence[RegisteredVersion]) -> None:
-        registry, name = self._registry, gap.subject.name
-        for problem in filter(None, (_refers_to_failure(entry, self._failures) for entry in entries)):
-            self._failures[name] = problem
-            return
-        with import_mode(registry, name, None if gap.settings[MODE] == IMPORT else gap.settings[MODE]):
-            for entry in entries:
-                if (given := registry.import_version(entry)) != entry.id:
-                    raise OperationFailed(
-                        f"the target registry assigned schema id {given} to version {entry.version} of subject "
-                        f"{name}, instead of the source's id {entry.id}"
-                    )
-                if entry.version in gap.subject.deleted and (name, entry.version) not in self._referenced:
-                    registry.delete(name, entry.version)
-                    registry.set_mode(name, IMPORT, force=True)  # some registries drop it with the last live version
-                registry.deadline.renew()
-
-    def _finish(self, gap: SubjectGap) -> None:
-        registry, name = self._registry, gap.subject.name
-        if gap.settings[MODE] == IMPORT:  # left by an instance that was killed
-            registry.set_mode(name, None)
-        if name in self._plan.levels:
-            registry.set_level(name, self._plan.levels[name])
-        if gap.missing:
-            wanted = {entry.version for entry in gap.missing}
-            change = f"the versions of subject {name}"
-            until_visible(registry.deadline, lambda: wanted <= set(registry.versions(name, deleted=True)), change)
+def _await_versions(target: SchemaRegistryClient, subject: str, versions: set[int]) -> None:
+    change = f"the versions of subject {subject}"
+    until_visible(target.deadline, lambda: versions <= set(target.versions(subject, deleted=True)), change)

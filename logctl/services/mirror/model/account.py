@@ -1,6 +1,7 @@
 """The account of a mirror's source: every topic, group, ACL, user, quota and schema subject in exactly one class.
 
-source_inventory.py reads the items, account_rules.py classifies them, and account_records.py stores the result.
+source_inventory.py reads the topics and groups, and account_rules.py classifies them. The other items, and the
+settings that differ, come from comparing both clusters (admin/account.py). account_records.py stores the result.
 """
 
 from __future__ import annotations
@@ -19,11 +20,12 @@ class AccountKind(StrEnum):
     USER = "user"
     QUOTA = "quota"
     SUBJECT = "subject"
+    SETTING = "setting"
 
 
 class AccountClass(StrEnum):
     COPIED = "copied"
-    """The mirror follows the item. `mirror status` and `mirror groups` show how far the copy is behind."""
+    """The target has the item. `mirror status` and `mirror groups` show how far the copy is behind."""
     EXCLUDED = "excluded"
     LEFT_BEHIND = "left_behind"
 
@@ -55,6 +57,10 @@ class AccountReason(StrEnum):
     """ACLs hide the name or the prefix from the user."""
     UNREAD_DELETED = "unread_deleted"
     """The group has yet to read records that were deleted on the target."""
+    DIFFERS = "differs"
+    NARROWED = "narrowed"
+    """The target has a wildcard or prefixed ACL only for the mirrored names."""
+    AT_FAILOVER = "at_failover"
 
     NOT_YET = "not_yet"
     EARLIER_RELEASE = "earlier_release"
@@ -91,7 +97,7 @@ class AccountItem(NamedTuple):
 
     `deleted_records`: an upper limit of the copied records that only the source still has; of a group, those that it
     has yet to read. `is_by_retention`: the copy's retention explains their deletion. `other_mirror` copies the item
-    from the same source to the same name."""
+    from the same source to the same name. `holds_schemas`: the mirror skips the topic as a schema registry's."""
 
     kind: AccountKind
     name: str
@@ -106,6 +112,7 @@ class AccountItem(NamedTuple):
     deleted_records: int = 0
     is_by_retention: bool = False
     other_mirror: str | None = None
+    holds_schemas: bool = False
 
     @property
     def key(self) -> ItemKey:
@@ -135,7 +142,17 @@ class AccountItem(NamedTuple):
 
     @property
     def is_mirrored(self) -> bool:
-        return self.reason is None or self.is_outstanding
+        return (self.reason is None and not self.is_copied_as_schemas) or self.is_outstanding
+
+    @property
+    def is_registry_topic(self) -> bool:
+        """Whether the item is a registry's topic that is left behind."""
+        return self.reason is AccountReason.SERVICE_TOPIC and self.holds_schemas
+
+    @property
+    def is_copied_as_schemas(self) -> bool:
+        """Whether the item is a registry's topic whose schemas the target's registry has."""
+        return self.reason is None and self.holds_schemas
 
     @property
     def is_named(self) -> bool:
@@ -168,6 +185,9 @@ class SourceAccount(NamedTuple):
     pattern_warnings: tuple[str, ...] = ()
     may_deny: bool = False
 
+    def with_unlisted(self, kind: AccountKind, reason: str) -> SourceAccount:
+        return self._replace(unlisted={kind: reason, **self.unlisted})
+
     def counts(self) -> Counter[tuple[AccountKind, AccountClass]]:
         return Counter((item.kind, item.account_class) for item in self.items) + Counter(self.omitted)
 
@@ -185,6 +205,7 @@ class SourceAccount(NamedTuple):
                 not item.is_missing,
                 not item.deleted_records,
                 item.reason is not left,
+                item.reason is AccountReason.AT_FAILOVER,
             ),
         )
 

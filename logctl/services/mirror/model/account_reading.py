@@ -1,4 +1,4 @@
-"""Reads the account of a source's topics, groups, users and quotas from both clusters."""
+"""Reads the account of a source's topics and groups from both clusters."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from logctl.services.mirror.model.names import mirror_maker_topics
 from logctl.services.mirror.model.other_mirrors import copies_of_same_source
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.selection import is_requested, skip_reason
-from logctl.services.mirror.model.service_selection import withheld_reason, withheld_topics
+from logctl.services.mirror.model.service_selection import holds_schemas, withheld_reason, withheld_topics
 from logctl.services.mirror.model.share_groups import group_obstacles
 from logctl.services.mirror.model.source_inventory import read_inventory
 from logctl.services.mirror.model.topic_plan import TopicsPlan
@@ -41,7 +41,7 @@ def read_account(
     plan: TopicsPlan | None = None,
     known: Mapping[str, bool | None] = MappingProxyType({}),
 ) -> SourceAccount:
-    """The account without ACLs, schema subjects and the decisions of a failover. With `plan`, the account of a mirror
+    """The account of topics and groups, without the decisions of a failover. With `plan`, the account of a mirror
     that has carried out that plan. `known` as for `read_inventory`. Raises the errors of a cluster that does not
     answer."""
     inventory = read_inventory(source, deadline, known)
@@ -67,6 +67,7 @@ def read_account(
         left=left_items(control),
         other_topics=other_topics,
         other_offsets=other_offsets,
+        registry_topics={name for name, recognised in withheld.items() if holds_schemas(recognised)},
     )
     return classify(definition, inventory, coverage)
 

@@ -2,6 +2,9 @@
 
 account          the counts, and the items that reports name, for a source that is lost
 left/KIND/NAME   an item that `mirror failover --leave` has named; in force only once the mirror has failed over
+
+Release 0.4.0 refuses an account with a kind or a reason that it lacks. Such entries are in the fields `compared_items`,
+`settings_unlisted` and `settings_omitted`. `omitted` also counts the compared items, for the totals of that release.
 """
 
 from __future__ import annotations
@@ -19,11 +22,13 @@ from logctl.services.mirror.model.account import (
     ItemKey,
     SourceAccount,
 )
-from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 
 _KEY: Final = "account"
 _LEFT: Final = "left/"
+_COMPARED: Final = (AccountReason.DIFFERS, AccountReason.NARROWED, AccountReason.AT_FAILOVER)
+_SETTINGS: Final = AccountKind.SETTING, AccountClass.LEFT_BEHIND
 _MAX_ITEM_BYTES: Final = 256 << 10
 _MAX_OTHER_ITEMS: Final = 500
 _MAX_PATTERN_WARNINGS: Final = 100
@@ -33,22 +38,29 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     """The entry that stores the account; none if the stored account is the same. The limit of the record's size
     omits the least important items."""
     rows: list[AccountItem] = []
-    size_bytes = 0
+    size_bytes = omitted_held_back = 0
     omitted, omitted_missing = Counter(account.omitted), account.omitted_missing
     for item in account.by_importance():
         is_stored = item.is_missing or item.deleted_records > 0 or item.reason is AccountReason.INTERNAL
-        is_stored |= item.is_named and len(rows) < _MAX_OTHER_ITEMS
+        is_stored |= item.is_copied_as_schemas or (item.is_named and len(rows) < _MAX_OTHER_ITEMS)
         size_bytes += len(json.dumps(item)) if is_stored else 0
         if is_stored and size_bytes <= _MAX_ITEM_BYTES:
             rows.append(item)
         else:
             omitted[item.kind, item.account_class] += 1
             omitted_missing += item.is_missing
+            omitted_held_back += item.reason is AccountReason.AT_FAILOVER
+    compared = list(filter(_is_compared, rows))
+    omitted.update((item.kind, item.account_class) for item in compared)
     fields = {
-        "items": rows,
-        "unlisted": dict(sorted(account.unlisted.items())),
-        "omitted": sorted((*key, count) for key, count in omitted.items()),
+        "items": [item for item in rows if not _is_compared(item)],
+        "compared_items": compared,
+        "unlisted": {kind: text for kind, text in sorted(account.unlisted.items()) if kind is not AccountKind.SETTING},
+        "settings_unlisted": account.unlisted.get(AccountKind.SETTING),
+        "omitted": sorted((*key, count) for key, count in omitted.items() if key != _SETTINGS),
+        "settings_omitted": omitted[_SETTINGS],
         "omitted_missing": omitted_missing,
+        "omitted_held_back": omitted_held_back,
         "pattern_warnings": account.pattern_warnings[:_MAX_PATTERN_WARNINGS],
         "may_deny": account.may_deny,
     }
@@ -59,20 +71,36 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     return [(_KEY, encode(fields | {"stored_ms": time_ms}))]
 
 
+def _is_compared(item: AccountItem) -> bool:
+    return item.kind is AccountKind.SETTING or item.reason in _COMPARED
+
+
 def stored_account(control: MirrorControl) -> SourceAccount | None:
-    """The account as the mirror or its failover has stored it last. The groups that the failover has moved since
-    count as copied."""
+    """The account as the mirror or its failover has stored it last. The groups that the failover has moved since,
+    and the ACLs that it has seen on the target, count as copied."""
     if _KEY not in control.records:
         return None
     with reading(control.name, _KEY):
         fields = decode(control.records[_KEY])
         order = list(AccountKind)
-        items = sorted(map(_item, fields["items"]), key=lambda item: (order.index(item.kind), item.name))
+        compared = list(map(_item, fields.get("compared_items", ())))
+        items = sorted((*map(_item, fields["items"]), *compared), key=lambda item: (order.index(item.kind), item.name))
+        omitted = Counter(
+            {(AccountKind(kind), AccountClass(name)): int(count) for kind, name, count in fields["omitted"]}
+        )
+        omitted[_SETTINGS] = int(fields.get("settings_omitted", 0))
+        omitted.subtract((item.kind, item.account_class) for item in compared)
+        unlisted = fields["unlisted"] | {AccountKind.SETTING: fields.get("settings_unlisted")}
+        if COMPLETE_KEY in control.records:
+            items = [item._replace(reason=None) if item.reason is AccountReason.AT_FAILOVER else item for item in items]
+            granted = int(fields.get("omitted_held_back", 0))
+            omitted[AccountKind.ACL, AccountClass.LEFT_BEHIND] -= granted
+            omitted[AccountKind.ACL, AccountClass.COPIED] += granted
         return SourceAccount(
             tuple(_after_failover(item, control.phase.groups) for item in items),
-            {AccountKind(kind): sentence for kind, sentence in fields["unlisted"].items()},
+            {AccountKind(kind): sentence for kind, sentence in unlisted.items() if sentence is not None},
             int(fields["stored_ms"]),
-            {(AccountKind(kind), AccountClass(name)): int(count) for kind, name, count in fields["omitted"]},
+            +omitted,
             int(fields["omitted_missing"]),
             tuple(fields.get("pattern_warnings", ())),
             bool(fields.get("may_deny")),

@@ -58,6 +58,7 @@ class MirrorCoverage:
     is_failed_over: bool = False
     runs_earlier_release: bool = False
     returned: Collection[str] = ()
+    registry_topics: Collection[str] = ()
     deleted: Mapping[TopicPartition, DeletedSpan] = field(default_factory=dict)
     left: Collection[ItemKey] = ()
     other_topics: Mapping[str, str] = field(default_factory=dict)
@@ -69,7 +70,7 @@ class MirrorCoverage:
 
 
 def classify(definition: MirrorDefinition, inventory: SourceInventory, coverage: MirrorCoverage) -> SourceAccount:
-    """The account of the topics, groups, users and quotas. `with_items` adds ACLs and schema subjects."""
+    """The account of the topics and groups. `with_items` adds the other kinds."""
     topics = {name: topic_item(definition, name, holds, coverage) for name, holds in inventory.topics.items()}
     for name in coverage.uncopied.keys() - topics.keys():  # named by --topic, and hidden from the user
         if coverage.uncopied[name][0] is AccountReason.STOPPED:
@@ -86,12 +87,7 @@ def classify(definition: MirrorDefinition, inventory: SourceInventory, coverage:
         _with_offsets(_group_item(definition, name, group, topics, coverage), group.offsets or {}, coverage)
         for name, group in inventory.groups.items()
     ]
-    others = [
-        AccountItem(kind, name, AccountReason.NOT_SUPPORTED, is_selected=False)
-        for kind, names in ((AccountKind.USER, inventory.users), (AccountKind.QUOTA, inventory.quotas))
-        for name in names
-    ]
-    account = with_items(SourceAccount((), dict(inventory.unlisted)), [*topics.values(), *groups, *others])
+    account = with_items(SourceAccount((), dict(inventory.unlisted)), [*topics.values(), *groups])
     return with_pattern_warnings(account, definition)
 
 
@@ -128,7 +124,7 @@ def group_rule(definition: MirrorDefinition, group: str) -> str | None:
 
 
 def topic_item(definition: MirrorDefinition, name: str, holds: bool | None, coverage: MirrorCoverage) -> AccountItem:
-    item = AccountItem(AccountKind.TOPIC, name, holds_data=holds)
+    item = AccountItem(AccountKind.TOPIC, name, holds_data=holds, holds_schemas=name in coverage.registry_topics)
     reason, sentence = coverage.uncopied.get(name, (None, ""))
     if is_never_copied(name) or reason is AccountReason.INTERNAL:
         return item._replace(reason=AccountReason.INTERNAL, is_selected=False)

@@ -2,7 +2,7 @@
 
 A wildcard or prefixed ACL stays a pattern only if the mirror selects every name that it covers, and an ALLOW only if it
 also covers no topic of the target's own. Otherwise it becomes a literal ACL for each mirrored name. A DENY also follows
-wherever it restricts a copied ALLOW.
+wherever it restricts a copied ALLOW. Principals that may write to a copy get their transactional ids at the failover.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logctl.common.patterns import is_pattern, literal_prefix, matches
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.selection import is_selected
+from logctl.services.mirror.model.selection import is_never_copied, is_selected
 from logctl.wire.access_control import (
     EVERY_NAME,
     EVERYONE,
@@ -23,12 +23,14 @@ from logctl.wire.access_control import (
     PatternType,
 )
 
+COPIED_RESOURCES: Final = (AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID)
 _READING: Final = (AclOperation.READ, AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS)
 
 
 class TranslatedAcls(NamedTuple):
-    """`held_back` are added at failover. `other_resources` counts the ACLs that are not about topics or groups.
-    `narrowed`: the source's ALLOWs that became literals, each with a topic of the target that it would have opened."""
+    """`held_back` are added at failover. `other_resources` counts the ACLs that no mirror copies.
+    `narrowed`: the source's ALLOWs that became literals, each with a topic of the target that it would have opened;
+    also the ALLOWs on transactional ids that are left out, each with a topic of the target's own."""
 
     now: set[AccessControlEntry]
     held_back: set[AccessControlEntry]
@@ -36,14 +38,17 @@ class TranslatedAcls(NamedTuple):
     narrowed: dict[AccessControlEntry, str]
 
 
-class _NameScope(NamedTuple):
+class NameScope(NamedTuple):
     """The names that an ACL covers. The wildcard is the empty prefix."""
 
     name: str
     is_prefix: bool
 
-    def contains(self, other: _NameScope) -> bool:
+    def contains(self, other: NameScope) -> bool:
         return other.name.startswith(self.name) if self.is_prefix else self == other
+
+    def overlaps(self, other: NameScope) -> bool:
+        return self.contains(other) or other.contains(self)
 
 
 class _NameSelection(NamedTuple):
@@ -52,14 +57,14 @@ class _NameSelection(NamedTuple):
     existing: Collection[str]
     selects: Callable[[str], bool]
 
-    def scopes(self, scope: _NameScope) -> set[_NameScope]:
+    def scopes(self, scope: NameScope) -> set[NameScope]:
         """The part of `scope` that the mirror copies."""
         if not scope.is_prefix:
             return {scope} if self.selects(scope.name) else set()
         return {scope} if self._selects_all(scope.name) else self.literals(scope)
 
-    def literals(self, scope: _NameScope) -> set[_NameScope]:
-        return {_NameScope(name, False) for name in self.existing if name.startswith(scope.name)}
+    def literals(self, scope: NameScope) -> set[NameScope]:
+        return {NameScope(name, False) for name in self.existing if name.startswith(scope.name)}
 
     def _selects_all(self, prefix: str) -> bool:
         heads = [pattern[:-1] for pattern in self.patterns if pattern.endswith("*") and not is_pattern(pattern[:-1])]
@@ -75,9 +80,10 @@ def translate_acls(
     groups: Iterable[str],
     target_only: Collection[str] = (),
     skipped: Collection[str] = (),
+    own_acls: Collection[AccessControlEntry] = (),
 ) -> TranslatedAcls:
     """`topics`: the mirrored topics. `groups`: all groups of the source. `target_only`: topics of the target that are
-    no copies. `skipped`: selected topics that are not copied."""
+    no copies. `skipped`: selected topics that are not copied. `own_acls`: the ACLs that only the target has."""
 
     def selects_topic(topic: str) -> bool:
         return is_selected(definition, topic) and topic not in skipped
@@ -91,14 +97,14 @@ def translate_acls(
             definition.groups, definition.excluded_groups, list(filter(selects_group, groups)), selects_group
         ),
     }
-    found = TranslatedAcls(set(), set(), sum(acl.resource_type not in selections for acl in acls), {})
+    found = TranslatedAcls(set(), set(), sum(acl.resource_type not in COPIED_RESOURCES for acl in acls), {})
     for resource, selection in selections.items():
         prefix = definition.target_topic("") if resource == AclResource.TOPIC else ""
         chosen = [acl for acl in acls if acl.resource_type == resource]
-        copied = {scope: selection.scopes(scope) for scope in set(map(_scope, chosen))}
-        parts = {acl: copied[_scope(acl)] for acl in chosen}
+        copied = {scope: selection.scopes(scope) for scope in set(map(name_scope, chosen))}
+        parts = {acl: copied[name_scope(acl)] for acl in chosen}
         for acl in chosen if resource == AclResource.TOPIC else ():
-            scope = _scope(acl)
+            scope = name_scope(acl)
             if is_deny(acl) or not scope.is_prefix or scope not in parts[acl]:
                 continue
             if opened := [topic for topic in target_only if topic.startswith(prefix + scope.name)]:
@@ -107,20 +113,55 @@ def translate_acls(
             name = prefix + scope.name
             pattern = PatternType.PREFIXED if scope.is_prefix and name else PatternType.LITERAL
             _add(acl._replace(resource_name=name or EVERY_NAME, pattern_type=int(pattern)), found)
+    own_topic = min((topic for topic in target_only if not is_never_copied(topic)), default=None)
+    _add_transactional(list(filter(is_transactional, acls)), own_topic, own_acls, found)
     return found
 
 
-def _scope(acl: AccessControlEntry) -> _NameScope:
+def _add_transactional(
+    acls: Collection[AccessControlEntry],
+    own_topic: str | None,
+    own_acls: Collection[AccessControlEntry],
+    translated: TranslatedAcls,
+) -> None:
+    """Hold back the ALLOWs of the principals that have held-back rights on topics, and the DENYs where they restrict
+    those ALLOWs. A target with an `own_topic` has producers of its own, which a right on their ids could fence."""
+    writers = {acl.principal for acl in translated.held_back if not is_deny(acl)}
+    own_ids = [acl for acl in own_acls if is_transactional(acl) and not is_deny(acl) and name_scope(acl).name]
+    denies = list(filter(is_deny, acls))
+    for allow in acls:
+        if is_deny(allow) or writers.isdisjoint((allow.principal, EVERYONE)):
+            continue
+        scope = name_scope(allow)
+        is_taken = any(own.principal != allow.principal and scope.overlaps(name_scope(own)) for own in own_ids)
+        if own_topic is not None and (is_taken or not scope.name):
+            translated.narrowed[allow] = own_topic
+            continue
+        translated.held_back.add(allow)
+        for deny in denies:
+            applies = allow.principal == EVERYONE or deny.principal in (allow.principal, EVERYONE)
+            if applies and scope.overlaps(name_scope(deny)):
+                narrower = deny if scope.contains(name_scope(deny)) else allow
+                translated.held_back.add(
+                    deny._replace(resource_name=narrower.resource_name, pattern_type=narrower.pattern_type)
+                )
+
+
+def is_transactional(acl: AccessControlEntry) -> bool:
+    return acl.resource_type == AclResource.TRANSACTIONAL_ID
+
+
+def name_scope(acl: AccessControlEntry) -> NameScope:
     if acl.pattern_type == PatternType.LITERAL and acl.resource_name == EVERY_NAME:
-        return _NameScope("", True)
-    return _NameScope(acl.resource_name, acl.pattern_type == PatternType.PREFIXED)
+        return NameScope("", True)
+    return NameScope(acl.resource_name, acl.pattern_type == PatternType.PREFIXED)
 
 
-def _scoped(copied: Mapping[AccessControlEntry, set[_NameScope]]) -> Iterator[tuple[AccessControlEntry, _NameScope]]:
+def _scoped(copied: Mapping[AccessControlEntry, set[NameScope]]) -> Iterator[tuple[AccessControlEntry, NameScope]]:
     allowed = {part for acl, parts in copied.items() if not is_deny(acl) for part in parts}
     allowed_prefixes = [part for part in allowed if part.is_prefix]
     for acl, parts in copied.items():
-        scope = _scope(acl)
+        scope = name_scope(acl)
         if is_deny(acl) and scope not in parts:
             if any(part.contains(scope) for part in allowed_prefixes):
                 parts = {scope}

@@ -1,24 +1,24 @@
-"""Copies the ACLs of topics and groups. acl_rules.py and acl_safeguards.py decide which ACLs the target gets.
+"""Copies ACLs. acl_rules.py and acl_safeguards.py decide which ACLs the target gets.
 
 The control topic lists the ACLs that the mirror has made (`acl/made/ENTRY`, written before the ACL is created), and
 only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist after a failover, and
-`acl/narrowed/ENTRY` the source's patterns that became literals because of a topic on the target.
+`acl/narrowed/ENTRY` the source's patterns that became literals, or were left out, because of a topic on the target.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
 from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.admin.groups import list_broker_groups
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.routing import Cluster, refusal
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.security.acl_index import AclIndex
-from logctl.services.mirror.model.acl_rules import deny_first, is_deny, translate_acls
+from logctl.services.mirror.model.acl_rules import deny_first, is_deny, is_transactional, translate_acls
 from logctl.services.mirror.model.acl_safeguards import (
     denies_without_acl,
     effective_acls,
@@ -30,7 +30,7 @@ from logctl.services.mirror.model.control import ControlWriter, MirrorControl, r
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import is_followed
-from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.model.instance_status import MirrorProblem, copies_as_0_4
 from logctl.services.mirror.model.names import mirror_maker_topics, state_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
@@ -43,7 +43,7 @@ _PROPAGATION_S: Final = 10.0
 
 class AclsPlan(NamedTuple):
     """`records` are written before the changes. `other_resources` counts the source's ACLs on the cluster, on
-    transactional ids, tokens and users, which are not copied. `outdated`: the ACLs that are not yet on the target, or
+    tokens and on users, which are not copied. `outdated`: the ACLs that are not yet on the target, or
     in the list for the failover, as the source has them. `present`: the target's ACLs before the changes."""
 
     mirror: str
@@ -55,6 +55,7 @@ class AclsPlan(NamedTuple):
     outdated: list[AccessControlEntry]
     present: set[AccessControlEntry]
     problems: list[MirrorProblem]
+    narrowed: Collection[AccessControlEntry] = ()
 
     def exposed(self, target_topics: Iterable[str]) -> set[str]:
         """The topics that may be more open than their originals until the plan is applied."""
@@ -88,8 +89,8 @@ def plan_acls(
     narrowed = narrowed_acls(control)
     target_only = set(narrowed.values()) if as_last_narrowed else _target_only(target, topics, deadline)
     groups = _groups(source, definition, deadline)
-    effective = effective_acls(source, originals, deadline)
-    wanted = translate_acls(definition, effective, topics.partitions.keys(), groups, target_only, topics.skipped)
+    effective, own = effective_acls(source, originals, deadline), present - originals
+    wanted = translate_acls(definition, effective, topics.partitions.keys(), groups, target_only, topics.skipped, own)
     wanted, problems = for_target(target, wanted, deadline)
     made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
     outlived = topics.outlived_copies()
@@ -114,8 +115,11 @@ def plan_acls(
     held_back = deny_first(wanted.held_back - present)
     # Placeholders depend on settings that the mirror's user and the user of a failover may not both be able to read.
     outdated = deny_first(acl for acl in {*to_add, *to_delete, *(at_failover ^ listed)} if not is_placeholder(acl))
+    if copies_as_0_4(control.instances.values(), now_ms()):
+        outdated = [acl for acl in outdated if not is_transactional(acl)]
+    others = wanted.other_resources
     return AclsPlan(
-        definition.name, to_add, to_delete, held_back, wanted.other_resources, records, outdated, present, problems
+        definition.name, to_add, to_delete, held_back, others, records, outdated, present, problems, wanted.narrowed
     )
 
 

@@ -27,6 +27,7 @@ class MirrorDefinition(NamedTuple):
     replication_factor: int | None = None
     reverses: str | None = None
     writes_mirror_maker_topics: bool = True
+    excluded_subjects: tuple[str, ...] = ()
 
     def target_topic(self, source_topic: str) -> str:
         return f"{self.source_alias}.{source_topic}" if self.has_prefix else source_topic

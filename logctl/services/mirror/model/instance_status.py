@@ -6,7 +6,7 @@ when they change, so an idle mirror writes one small record. Positions are not h
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from itertools import count
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
@@ -66,6 +66,8 @@ class InstanceStatus(NamedTuple):
     keeps_account: bool = True
     schemas_checked_ms: int | None = None
     """When the instance began its last complete comparison of the schema registries."""
+    copies_whole_registry: bool = True
+    """False up to release 0.4.0."""
 
     def is_running(self, now_ms: int) -> bool:
         """By the clock. `running_instances` in control.py asks the group instead."""
@@ -77,6 +79,14 @@ def earlier_release_problem(instances: Iterable[InstanceStatus], now_ms: int) ->
     if not any(status.is_running(now_ms) and not status.keeps_account for status in instances):
         return None
     return MirrorProblem("instance", *EARLIER_RELEASE)
+
+
+def copies_as_0_4(instances: Collection[InstanceStatus], now_ms: int) -> bool:
+    """Whether the mirror runs, or ran last, as release 0.4.0 or earlier. Such a mirror copies no ACLs of transactional
+    ids, no subjects of other topics, and of the registry's settings only the subjects' levels."""
+    running = [status for status in instances if status.is_running(now_ms)]
+    latest = sorted(instances, key=lambda status: status.updated_ms)[-1:]
+    return not all(status.copies_whole_registry for status in running or latest)
 
 
 def status_records(status: InstanceStatus) -> dict[str, bytes]:
@@ -122,6 +132,5 @@ def _parse_instance(head: dict[str, Any], records: Mapping[str, bytes]) -> Insta
             seen_ms = None if end is None else seen_ms or head["seen_ms"]
             partitions[topic, index] = PartitionStatus(end, seen_ms, oldest_ms, stop and stop_from_json(stop))
     problems = tuple(MirrorProblem(*problem[:3]) for problem in head["problems"])
-    return from_fields(
-        InstanceStatus, {"keeps_account": False} | head | {"problems": problems, "partitions": partitions}
-    )
+    earlier = {"keeps_account": False, "copies_whole_registry": False}
+    return from_fields(InstanceStatus, earlier | head | {"problems": problems, "partitions": partitions})

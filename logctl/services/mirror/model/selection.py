@@ -22,11 +22,16 @@ def is_never_copied(topic: str) -> bool:
     return topic in (*_BROKER_TOPICS, METADATA_TOPIC) or mirror_of_topic(topic) is not None
 
 
+def is_prefixed_copy(definition: MirrorDefinition, topic: str) -> bool:
+    """Whether a mirror with a prefix takes the topic for a copy from its own target."""
+    return definition.has_prefix and f".{definition.target_alias}." in f".{topic}"
+
+
 def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
     """Why a requested topic is left out by its name. `service_selection.py` judges the contents."""
     if is_never_copied(topic):
         return "the topic is internal, and its records are valid on one cluster only"
-    if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
+    if is_prefixed_copy(definition, topic):
         return (
             f"the topic's name marks it as mirrored from the target cluster (alias {definition.target_alias}); "
             "copying it back would be a loop"

@@ -39,5 +39,12 @@ def withheld_topics(
     return {topic: recognised for topic, recognised in judged.items() if recognised.has_sign}
 
 
+def holds_schemas(recognised: RecognisedTopic) -> bool:
+    return recognised.format is not None and recognised.format.role == "schemas"
+
+
 def withheld_reason(recognised: RecognisedTopic) -> str:
+    """Return the cause and the remedy. A registry's topic must not be copied onto that of a running registry."""
+    if holds_schemas(recognised):
+        return f"{recognised.reason}; the topic counts as copied once --schemas has copied its registry"
     return f"{recognised.reason}; to copy it, name it with --topic"

@@ -1,4 +1,4 @@
-"""Lists the topics, groups, users and quotas of a mirror's source, and says what could not be listed."""
+"""Lists the topics and groups of a mirror's source, and says what could not be listed."""
 
 from __future__ import annotations
 
@@ -10,15 +10,11 @@ from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordina
 from logctl.client.admin.groups import GroupOverview, list_broker_groups
 from logctl.client.admin.offsets import Failures
 from logctl.client.admin.partition_offsets import edges
-from logctl.client.admin.quotas import describe_quotas
-from logctl.client.admin.users import list_users
-from logctl.client.capabilities import need
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError
-from logctl.security.quotas import QuotaEntity
 from logctl.services.mirror.model.account import AccountKind
 from logctl.services.mirror.model.group_offsets import has_members
 from logctl.services.mirror.model.share_groups import read_offsets, share_names
@@ -40,8 +36,6 @@ class SourceInventory:
 
     topics: dict[str, bool | None] = field(default_factory=dict)
     groups: dict[str, InventoryGroup] = field(default_factory=dict)
-    users: list[str] = field(default_factory=list)
-    quotas: list[str] = field(default_factory=list)
     unlisted: dict[AccountKind, str] = field(default_factory=dict)
 
 
@@ -50,17 +44,12 @@ def read_inventory(source: Cluster, deadline: Deadline, known: Mapping[str, bool
     that does not list its topics."""
     inventory = SourceInventory()
     _read_topics(source, inventory, known, deadline)
-    for kind, read in (
-        (AccountKind.GROUP, _read_groups),
-        (AccountKind.USER, _read_users),
-        (AccountKind.QUOTA, _read_quotas),
-    ):
-        try:
-            read(source, inventory, deadline.at_most(deadline.left_s * 3 / 4))
-        except Cancelled:
-            raise
-        except LogctlError as error:
-            inventory.unlisted[kind] = error.message
+    try:
+        _read_groups(source, inventory, deadline.at_most(deadline.left_s * 3 / 4))
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        inventory.unlisted[AccountKind.GROUP] = error.message
     return inventory
 
 
@@ -113,20 +102,3 @@ def _list_groups(source: Cluster, inventory: SourceInventory, deadline: Deadline
 def _group_type(group: GroupOverview) -> str:
     kind = group.kind.lower()
     return group.protocol_type if kind == "classic" and group.protocol_type not in ("", "consumer") else kind
-
-
-def _read_users(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> None:
-    users, failures = list_users(source, deadline)
-    inventory.users = [*(user.name for user in users), *failures]
-
-
-def _read_quotas(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> None:
-    need(source, "DescribeClientQuotas", deadline)
-    quotas = describe_quotas(source, deadline)
-    if isinstance(quotas, LogctlError):
-        raise quotas
-    inventory.quotas = list(map(_entity_name, quotas))
-
-
-def _entity_name(entity: QuotaEntity) -> str:
-    return ",".join(f"{kind}={'<default>' if name is None else name}" for kind, name in sorted(entity))

@@ -37,7 +37,7 @@ from logctl.services.mirror.model.other_mirrors import copies_of_other_sources
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, StopCause
 from logctl.services.mirror.model.selection import is_never_copied, is_requested, is_selected, skip_reason
-from logctl.services.mirror.model.service_selection import judge_topics, withheld_reason
+from logctl.services.mirror.model.service_selection import holds_schemas, judge_topics, withheld_reason
 from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, CANNOT_CREATE, PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_records import RecreatedSource, stored_topics
 from logctl.services.mirror.model.topic_settings import (
@@ -268,12 +268,15 @@ class _TopicPlanner:
                     topic.has_other_records |= position is None or position.target_topic_id != topic.target_id
 
     def _check_owners(self) -> None:
-        """Stop the topics whose copy's name is in use for MirrorMaker's records, or for another source topic."""
+        """Stop the topics whose copy's name is in use for a registry, MirrorMaker's records or another source topic."""
         plan, definition = self._plan, self._definition
         reserved = mirror_maker_topics(definition.source_alias)
         taken = {topic.target: topic for topic in plan.topics.values() if topic.has_other_records}
-        for name, recognised in recognise_topics(self._target, taken.keys() & reserved, self._deadline).items():
-            if recognised.is_certain:
+        sampled = [name for name, topic in taken.items() if name in reserved or topic.source in definition.topics]
+        for name, recognised in recognise_topics(self._target, sampled, self._deadline).items():
+            if holds_schemas(recognised):
+                plan.stop(taken[name].source, topic_stops.taken_by_registry(taken[name].source, name))
+            elif recognised.is_certain and name in reserved:
                 plan.stop(taken[name].source, topic_stops.taken_by_service(name, recognised.reason))
         if adopted := plan.adopted():
             owners = copies_of_other_sources(self._target, definition, self._deadline)

@@ -77,6 +77,22 @@ def taken_by_service(target_topic: str, reason: str) -> PartitionStop:
     )
 
 
+def taken_by_registry(topic: str, target_topic: str) -> PartitionStop:
+    """Return a stop that cannot be resumed, because copied records would replace the registry's schemas."""
+    return PartitionStop(
+        StopCause.FOREIGN_RECORDS,
+        f"topic {target_topic} on the target cluster has the records of another schema registry",
+        registry_advice(topic),
+    )
+
+
+def registry_advice(topic: str) -> str:
+    return (
+        "leave the topic as it is, because the target's registry keeps its schemas there; run the mirror with "
+        f"--schemas and --exclude {topic} instead of --topic {topic}"
+    )
+
+
 def taken_by_mirror(target_topic: str, mirror: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,

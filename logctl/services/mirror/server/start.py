@@ -37,6 +37,7 @@ _OPTIONS: Final = {
     "excluded_topics": "--exclude",
     "groups": "--group",
     "excluded_groups": "--exclude-group",
+    "excluded_subjects": "--exclude-subject",
     "copies_acls": "--acls",
     "copies_schemas": "--schemas",
     "writes_mirror_maker_topics": "MirrorMaker's topics",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.service_records import customary_format
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server.batches import OutgoingBatch
@@ -37,11 +38,16 @@ def _at_end(part: CopiedPartition, end: int) -> CopyPosition:
 
 def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionStop:
     or_else = "" if part.position.target_offset else ", or delete the target partition's records instead of resuming"
+    advice = (
+        f"stop any producer other than the mirror that writes to {part.target_name}; then run {_resume(part)} to keep "
+        f"that producer's records and append after them{or_else}"
+    )
+    if (content := customary_format(part.partition[0])) and content.role == "schemas":
+        advice = topic_stops.registry_advice(part.source[0])  # a registry has started on the copy
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
-        f"stop any producer other than the mirror that writes to {part.target_name}; then run {_resume(part)} to keep "
-        f"that producer's records and append after them{or_else}",
+        advice,
         _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, end - offset)),
     )
 

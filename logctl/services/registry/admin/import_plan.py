@@ -100,7 +100,8 @@ class ExportComparison:
         self.unassigned: list[RegisteredVersion] = []
         """A missing version for each id that no schema has in the registry."""
 
-    def gap(self, subject: ExportedSubject) -> SubjectGap:
+    def gap(self, subject: ExportedSubject, *, lifts_mode: bool = False) -> SubjectGap:
+        """Compare a subject. `lifts_mode`: the caller lifts the subject's own read-only mode before it writes."""
         try:
             states, conflicts = version_states(self._registry, subject.name), []
         except RegistryRefusal as refusal:
@@ -117,7 +118,8 @@ class ExportComparison:
         missing = [entry for entry in subject.versions if entry.version not in states]
         undeleted = sorted(version for version in subject.deleted if states.get(version, DELETED) != DELETED)
         gap = SubjectGap(subject, missing, undeleted, own_settings(self._registry, subject.name), conflicts)
-        mode = effective_mode(gap.settings[MODE], self._global_mode)
+        is_lifted = lifts_mode and gap.settings[MODE] in READ_ONLY_MODES
+        mode = effective_mode(None if is_lifted else gap.settings[MODE], self._global_mode)
         if mode in READ_ONLY_MODES and (missing or COMPATIBILITY in gap.new_settings):
             conflicts.append(f"subject {subject.name} is in the read-only mode {mode}")
         if self._global_mode is None and missing:

@@ -8,8 +8,7 @@ version and because the mode may be READONLY.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Mapping, Sequence
-from contextlib import suppress
-from itertools import groupby
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -17,8 +16,8 @@ from logctl.admin.changes.events import Event, Outcomes, Progressed, RunningActi
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
-from logctl.schemas.registry_client import IMPORT, RegisteredVersion, RegistryRefusal, SchemaRegistryClient
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, PartialFailure, StalePlan
+from logctl.schemas.registry_client import IMPORT, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.delete import unchanged_versions
 from logctl.services.registry.admin.export_folder import ExportedSubject, read_export
@@ -35,13 +34,13 @@ from logctl.services.registry.admin.import_plan import (
     ImportArguments,
     RevertArguments,
     SubjectGap,
-    import_order,
     importable_subjects,
     refuse_conflicts,
 )
 from logctl.services.registry.admin.register import until_visible
-from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, import_mode, own_settings
-from logctl.services.registry.admin.subjects import DELETED, LIVE, SUBJECT, VersionKey, version_states
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, own_settings
+from logctl.services.registry.admin.subjects import DELETED, LIVE, SUBJECT, version_states
+from logctl.services.registry.admin.version_writer import VersionWriter
 
 
 def observe_imports(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -66,7 +65,7 @@ class _Import:
             yield from self._leave_import_mode()
             subjects, gaps = yield from self._compare(digest)
             reservation = self._reserve_ids()
-            yield from self._write_versions(subjects, gaps)
+            yield from self._write_versions(gaps)
             for number, subject in enumerate(subjects.values(), 1):
                 self._finish(subject)
                 yield self._progress("verified subject", number, len(subjects))
@@ -146,36 +145,14 @@ class _Import:
                 raise StalePlan(message, "repeat the command")
         return subjects, gaps
 
-    def _write_versions(self, subjects: Mapping[str, ExportedSubject], gaps: Sequence[SubjectGap]) -> Iterator[Event]:
-        everything = [entry for subject in subjects.values() for entry in subject.versions]
-        referenced = {(ref.subject, ref.version) for entry in everything for ref in entry.source.references}
-        to_delete: set[VersionKey] = {(gap.subject.name, version) for gap in gaps for version in gap.undeleted}
-        for subject, version in sorted(to_delete - referenced):
-            self._soft_delete(subject, version)
-        missing = import_order([entry for gap in gaps for entry in gap.missing])
-        done = len(self._added) - len(missing)
-        for subject, entries in groupby(missing, lambda entry: entry.subject):
-            with import_mode(self._registry, subject, self._before[subject].get(MODE)):
-                for done, entry in enumerate(entries, done + 1):  # noqa: B020 - the count goes on across subjects
-                    self._register(entry)
-                    if entry.version in subjects[subject].deleted and (subject, entry.version) in referenced:
-                        to_delete.add((subject, entry.version))
-                    elif entry.version in subjects[subject].deleted:  # at once: a later version may have the same id
-                        self._soft_delete(subject, entry.version)
-                        self._registry.set_mode(subject, IMPORT, force=True)
+    def _write_versions(self, gaps: Sequence[SubjectGap]) -> Iterator[Event]:
+        done = len(self._added) - sum(len(gap.missing) for gap in gaps)
+        as_planned = [gap._replace(settings={MODE: self._before[gap.subject.name].get(MODE)}) for gap in gaps]
+        for _, step in VersionWriter(self._registry, as_planned, self._soft_delete).steps():
+            with closing(step):
+                for _version in step:
+                    done += 1
                     yield self._progress("version", done, len(self._added))
-        for subject, version in filter((to_delete & referenced).__contains__, reversed(self._added)):
-            self._soft_delete(subject, version)
-            self._registry.deadline.renew()
-
-    def _register(self, entry: RegisteredVersion) -> None:
-        named = f"version {entry.version} of subject {entry.subject}"
-        try:
-            given = self._registry.import_version(entry)
-        except RegistryRefusal as refusal:
-            raise OperationFailed(f"{named} was not imported: {refusal.message}", refusal.hint) from None
-        if given != entry.id:
-            raise OperationFailed(f"the registry gave schema id {given} to {named}, but the export has id {entry.id}")
 
     def _finish(self, subject: ExportedSubject) -> None:
         registry, before = self._registry, self._before[subject.name]

@@ -13,6 +13,7 @@ import pytest
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.clusters.registry import avro_record, running_registry
 from support.command_runner import CommandResult, run_command
+from support.fakes.scripted_http import Request, scripted_http
 from support.generators.mirror_sources import GROUPS, TOPICS, random_selection
 from support.waiting import wait_until
 
@@ -90,15 +91,23 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
 ) -> None:
     source, mirror = pair.source, mirror_to_new
     create_items_of_each_kind(source, monkeypatch)
-    with running_registry() as old, running_registry() as new:
-        for context, side, registry in (("old", source, old), ("new", pair.target, new)):
-            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={registry.url}")
+
+    def of_another_cluster(request: Request) -> tuple[int, object]:
+        """The topic _schemas is not this registry's, so --schemas does not copy its contents."""
+        if request.path == "/v1/metadata/id":
+            return 200, {"scope": {"clusters": {"kafka-cluster": "another"}}}
+        reply = old.send(request.method, request.path, request.body)
+        return reply.status, reply.body
+
+    with running_registry() as old, running_registry() as new, scripted_http(of_another_cluster) as shared:
+        for context, side, url in (("old", source, shared.url), ("new", pair.target, new.url)):
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")
         old.register("orders-value", avro_record("a"))
         old.register("pii-value", avro_record("b"))
         options = ("--from", "old", "--exclude", "pii", "--exclude-group", "test-*")
         plain = reasons(mirror("run", *options, "--dry-run", "-o", "json").json["account"])
         assert plain["subject:orders-value"] == plain["acl:allow User:ann write on topic orders"] == "not_requested"
-        options += ("--acls", "--schemas")
+        options += ("--acls", "--schemas", "--exclude-subject", "pii-*")
         planned = mirror("run", *options, "--dry-run", "-o", "json").json["account"]
         assert reasons(planned) == {
             **dict.fromkeys(("topic:orders", "group:billing", "subject:orders-value"), None),
@@ -107,9 +116,9 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
             "topic:__consumer_offsets": "internal",
             "topic:_schemas": "service_topic",
             "group:__probe-1": "reserved_name",
-            "acl:allow User:ann write on topic orders": None,
+            "acl:allow User:ann write on topic orders": "at_failover",
             "acl:allow User:ann write on topic pii": "rule",
-            "acl:allow User:ann write on transactional-id t": "not_supported",
+            "acl:allow User:ann write on transactional-id t": "at_failover",
         }
         lines = [line for line in mirror("run", *options, "--dry-run").out.splitlines() if line.startswith("  ")]
         assert lines == [line for line in mirror("run", *options, "--once").out.splitlines() if line.startswith("  ")]
@@ -125,7 +134,7 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
         assert "matches no topic" in mirror("failover", "--leave", "topic:nothing", *QUIET, code=1).err
         copying, _ = suggested(mirror("failover", "--leave", "topic:_schemas", *QUIET, code=1))
         assert run_command(*copying).code == 0
-        [_, leaving] = suggested(mirror("failover", *QUIET, code=1))
+        [leaving] = suggested(mirror("failover", *QUIET, code=1))
         plan = tmp_path / "plan.json"
         plan.write_text(run_command(*leaving, "--quiet-period", "1ms", "--dry-run", "-o", "json").out)
         commit(source, "__probe-2", "orders")
@@ -335,3 +344,90 @@ def test_the_stored_account_follows_the_first_rounds_and_each_change(pair: Clust
         wait_until(lambda: is_stored(2), "the first account", PATIENCE_S)
         commit(pair.source, "audit", "orders")
         wait_until(lambda: is_stored(3), "the account with the new group", PATIENCE_S)
+
+
+def test_the_account_compares_both_clusters_and_can_be_worked_off(
+    pair: ClusterPair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def left_behind(*words: str) -> dict[str, str | None]:
+        listed = reasons(mirror_to_new("account", "--status", "left_behind", *words, "-o", "json").json)
+        return {label: reason for label, reason in listed.items() if reason != "internal"}
+
+    def set_up(side: MirrorSide) -> None:
+        side.logctl("quota", "set", "--user", "ann", "producer_byte_rate=1MiB", "-y")
+        side.logctl("user", "create", "ann", "--password", "env:PASSWORD", "-y")
+        side.logctl(*grant, "read", "--topic", "*")
+        side.admin.change("broker", "1", {"log.retention.ms": "2592000000"})
+
+    source, target = pair
+    grant = ("acl", "grant", "--principal", "User:ann", "-y", "--force", "--operation")
+    monkeypatch.setenv("PASSWORD", "a password")
+    source.create("orders")
+    create_registry_topic(source)
+    set_up(source)
+    source.logctl(*grant, "write", "--transactional-id", "t", "--topic", "orders")
+    target.logctl("quota", "set", "--user", "ann", "producer_byte_rate=2MiB", "-y")
+    with running_registry() as old, running_registry() as new:
+        for context, side, url in (("old", source, old.url), ("new", target, new.url)):
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")
+        old.register("gone-value", avro_record("a"))
+        mirror_to_new("run", "--from", "old", "--exclude", "gone", "--acls", "--schemas", "--once")
+        assert new.get("/subjects") == ["gone-value"]
+        assert left_behind() == {
+            "acl:allow User:ann read on topic *": "narrowed",
+            "acl:allow User:ann write on topic orders": "at_failover",
+            "acl:allow User:ann write on transactional-id t": "at_failover",
+            "user:ann": "not_supported",
+            "quota:user=ann": "differs",
+            "setting:log.retention.ms": "differs",
+        }
+        preview = mirror_to_new("failover", "--source-lost", "--leave", "topic:_schemas", "--dry-run")
+        assert all(words in preview.out + preview.err for words in ("narrowed", "log.retention.ms"))
+        assert not undecided(pair)  # knows no registry of the target
+        set_up(target)
+        done = mirror_to_new("failover", *QUIET)
+        assert "left on the source" not in done.out + done.err
+        assert left_behind() == left_behind("--source-lost") == {}
+        mirror_to_new("verify", "--strict")
+
+
+def test_the_topic_of_the_targets_registry_and_its_transactional_ids_are_spared(pair: ClusterPair) -> None:
+    for context, side in zip(("old", "new"), pair, strict=True):
+        run_command("context", "add", context, "-b", side.address)
+        create_registry_topic(side)
+    for mode, code in (("--dry-run", 4), ("--once", 1)):
+        refused = mirror_to_new("run", "--from", "old", "--topic", "_schemas", mode, code=code)
+        assert "--schemas and --exclude _schemas" in refused.err
+        assert not re.search("delete|append|resume", refused.err)
+    pair.source.create("orders")
+    grant = ("acl", "grant", "--principal", "User:ann", "--operation", "write", "-y", "--force")
+    pair.source.logctl(*grant, "--topic", "orders", "--transactional-id", "*")
+    mirror_to_new("run", "--from", "old", "--topic", "orders", "--acls", "--once")
+    done = mirror_to_new("failover", *QUIET)
+    assert "may cover the target's own transactional ids" in done.out + done.err
+    listed = reasons(mirror_to_new("account", "-o", "json").json)
+    assert listed["acl:allow User:ann write on transactional-id *"] == "not_supported"
+
+
+def test_a_failover_names_what_a_mirror_of_release_0_4_does_not_copy(pair: ClusterPair) -> None:
+    grant = ("acl", "grant", "--principal", "User:ann", "--operation", "write", "-y", "--force")
+    pair.source.create("orders")
+    create_registry_topic(pair.source)
+    pair.source.logctl(*grant, "--topic", "orders")
+    with running_registry() as old, running_registry() as new:
+        for context, side, url in (("old", pair.source, old.url), ("new", pair.target, new.url)):
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")
+        mirror_to_new("run", "--from", "old", "--acls", "--schemas", "--once")
+        pair.source.logctl(*grant, "--transactional-id", "t")
+        old.register("gone-value", avro_record("a"))
+        old.call("PUT", "/config", {"compatibility": "FULL"})
+        assert "--leave topic:_schemas" in mirror_to_new("failover", *QUIET, code=1).err
+        failover = ("failover", "--leave", "topic:_schemas", *QUIET)
+        assert "not copied yet" in mirror_to_new(*failover, code=1).err
+        [(key, value)] = status_records(InstanceStatus("earlier", now_ms(), "stopped")).items()
+        status = decode(value)
+        del status["copies_whole_registry"]
+        with pair.target.cluster() as cluster:
+            ControlWriter(cluster, "old").write([(key, encode(status))], Deadline(PATIENCE_S))
+        done = mirror_to_new(*failover)
+        assert re.search("has not copied .*transactional-id t.*gone-value.*compatibility", done.out + done.err)

@@ -46,7 +46,15 @@ class SchemaCase(NamedTuple):
 
     def run(self, *options: str, code: int = 0) -> CommandResult:
         words = ("--from", "old", "--to", "new", "--mirror", self.name, "--topic", self.name, "--schemas")
-        return logctl("mirror", "run", *words, *(options or ("--once",)), code=code)
+        return logctl(
+            "mirror",
+            "run",
+            *words,
+            "--exclude-subject=orders-*",
+            "--exclude-subject=unused-*",
+            *(options or ("--once",)),
+            code=code,
+        )
 
     def verify(self, code: int) -> tuple[str, str | None]:
         result = logctl("mirror", "verify", self.name, "--to", "new", "-o", "json", code=code).json

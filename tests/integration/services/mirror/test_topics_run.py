@@ -95,7 +95,7 @@ def test_acls_schemas_and_held_back_settings_arrive_by_the_failover(pair: Cluste
         options = (*only("all"), "--acls", "--schemas", *registries)
         text = dry_run(pair, *options).out
         assert "add ACL at failover: allow User:ann write on topic all" in text
-        assert "schemas: 1 subject; versions to add to the target registry: all-value:1" in text
+        assert "schemas: 2 subjects; versions to add to the target registry: all-value:1, other-value:1" in text
         assert (operations(pair.target, "all"), target.get("/subjects")) == (set(), [])
         pair.run_once(*options)
         assert target.get("/subjects/all-value/versions/1")["id"] == schema_id

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from random import Random
 from types import SimpleNamespace
@@ -20,8 +21,8 @@ from logctl.services.mirror.admin.verify.verdict import whole_verdict
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import account_entries, stored_account
 from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
-from logctl.services.mirror.model.acl_rules import translate_acls
-from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.acl_rules import is_transactional, translate_acls
+from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_records import GroupRecord, changed_entries, group_records
 from logctl.services.mirror.model.group_rules import GroupTranslation, is_followed, next_record
@@ -71,7 +72,7 @@ def world(seed: int) -> World:
     topics, groups = random.sample(TOPICS, random.randint(1, 6)), random.sample(GROUPS, random.randint(0, 4))
     selection = random_selection(random, topics, groups)
     definition = DEFINITION._replace(**selection._asdict(), has_prefix=random.random() < 0.2)
-    inventory = SourceInventory(users=["ann"], quotas=["user=ann"])
+    inventory = SourceInventory()
     inventory.topics = {name: random.choice((True, True, False, None)) for name in (*topics, *INTERNAL_TOPICS)}
     for name in (*groups, "logctl-mirror.third"):
         group_type = random.choice(("classic", "consumer", "share", "streams", "connect", "sr"))
@@ -108,7 +109,6 @@ def test_each_item_is_in_one_class_and_equal_is_never_said_while_something_is_mi
         generated = world(seed)
         inventory, account = generated.inventory, generated.account
         expected = [(TOPIC, name) for name in inventory.topics] + [(GROUP, name) for name in inventory.groups]
-        expected += [(AccountKind.USER, "ann"), (AccountKind.QUOTA, "user=ann")]
         assert sorted(item.key for item in account.items) == sorted(expected), seed
         assert sum(account.counts().values()) == len(expected), seed
         lacking = {(kind, name) for kind, name, _ in generated.lacking()}
@@ -243,7 +243,8 @@ def test_a_share_group_is_not_moved_while_it_has_acknowledgements_on_the_target(
     ("resource", "name", "pattern", "reason"),
     [
         (AclResource.TOPIC, "orders", PatternType.LITERAL, None),
-        (AclResource.TOPIC, "*", PatternType.LITERAL, None),
+        (AclResource.TOPIC, "*", PatternType.LITERAL, AccountReason.NARROWED),
+        (AclResource.TRANSACTIONAL_ID, "t", PatternType.PREFIXED, AccountReason.NOT_SUPPORTED),
         (AclResource.TOPIC, "ord", PatternType.PREFIXED, None),
         (AclResource.GROUP, "*", PatternType.LITERAL, None),
         (AclResource.TOPIC, "pii", PatternType.LITERAL, AccountReason.RULE),
@@ -264,7 +265,9 @@ def test_the_class_of_an_acl(resource: int, name: str, pattern: int, reason: Acc
         return item.reason
 
     assert reason_with(definition, wanted) is reason
-    assert reason_with(definition, set()) is (reason or AccountReason.NOT_YET)
+    assert reason_with(definition, set()) is (AccountReason.NOT_YET if wanted else reason)
+    [held_back] = acl_items(definition, account, [acl], wanted, (), wanted)
+    assert held_back.reason is (reason or AccountReason.AT_FAILOVER)
     assert reason_with(definition._replace(copies_acls=False), set()) is AccountReason.NOT_REQUESTED
 
 
@@ -282,3 +285,48 @@ def test_only_an_exited_console_consumer_needs_no_decision(name, patterns, has_m
     account = classify(DEFINITION._replace(groups=patterns), inventory, MirrorCoverage({"a"}))
     assert bool(account.undecided()) == needs_decision
     assert name in "".join(account_lines(account, None))
+
+
+def test_held_back_acls_count_as_copied_once_the_failover_is_complete() -> None:
+    acls = tuple(AccountItem(AccountKind.ACL, str(number), AccountReason.AT_FAILOVER) for number in range(600))
+    control = stored(SourceAccount(acls))
+    assert stored_account(control).counts() == {(AccountKind.ACL, AccountClass.LEFT_BEHIND): 600}
+    complete = MirrorControl("old", {**control.records, COMPLETE_KEY: b"{}"})
+    assert stored_account(complete).counts() == {(AccountKind.ACL, AccountClass.COPIED): 600}
+
+
+def test_kinds_and_reasons_that_release_0_4_lacks_are_stored_in_fields_of_their_own() -> None:
+    reasons = AccountReason.AT_FAILOVER, AccountReason.DIFFERS, AccountReason.NARROWED
+    items = [AccountItem(AccountKind.ACL, reason.value, reason) for reason in reasons]
+    items.append(AccountItem(AccountKind.SETTING, "mode", AccountReason.NOT_YET))
+    omitted = {(AccountKind.SETTING, AccountClass.LEFT_BEHIND): 2}
+    account = SourceAccount(tuple(items), {AccountKind.SETTING: "denied"}, omitted=omitted)
+    control = stored(account)
+    fields = json.loads(control.records["account"])
+    assert (fields["items"], fields["unlisted"], fields["omitted"]) == ([], {}, [["acl", "left_behind", 3]])
+    assert stored_account(control)._replace(stored_ms=None) == account
+
+
+@pytest.mark.parametrize(
+    ("originals", "target_topic", "copies"),
+    [
+        ("allow ann *, allow bob b, deny bob *", "__consumer_offsets", "allow ann *"),
+        ("allow ann *, allow ann a", "own", "allow ann a"),
+        ("allow ann a, deny * *", "own", "allow ann a, deny * a"),
+        ("allow ann a-, deny ann a-1, deny ann b", "own", "allow ann a-, deny ann a-1"),
+        ("allow ann own-, allow ann own-1, allow ann a-", "own", "allow ann a-"),
+    ],
+)
+def test_transactional_ids_follow_the_writers_and_spare_the_target(originals, target_topic, copies) -> None:
+    def acls(text: str, resource: int = AclResource.TRANSACTIONAL_ID) -> set[AccessControlEntry]:
+        entries = set()
+        for word, user, name in map(str.split, text.split(",")):
+            pattern = PatternType.PREFIXED if name.endswith("-") else PatternType.LITERAL
+            right = AclOperation.WRITE, AclPermission[word.upper()]
+            entries.add(AccessControlEntry(resource, name, pattern, f"User:{user}", "*", *right))
+        return entries
+
+    source = acls(originals) | acls("allow ann orders, allow bob other", AclResource.TOPIC)
+    definition = DEFINITION._replace(topics=("orders",))
+    translated = translate_acls(definition, source, ["orders"], [], [target_topic], (), acls("allow eve own-1"))
+    assert set(filter(is_transactional, translated.held_back)) == acls(copies)

@@ -40,6 +40,7 @@ def unit(*words):
         ("--source-alias target", "both have the alias target"),
         ("--replication-factor 0", "between 1 and 32767"),
         ("--session-timeout 10ms", "--session-timeout must be between 1s and 30m"),
+        ("--exclude-subject a", "--exclude-subject requires --schemas"),
         ("--source-registry http://127.0.0.1:3", "--source-registry requires --schemas"),
     ],
 )

@@ -18,8 +18,10 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.security.http_json import JsonService
+from logctl.services.mirror.admin.account_schemas import with_schemas
 from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT, placeholder_id, shared_ids_warnings
-from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries, subject_states
+from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries
+from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.definition import MirrorDefinition
 
 pytestmark = pytest.mark.slow
@@ -48,6 +50,11 @@ class Registries:
         """The id of the first schema that is registered on the target after a copy of few schemas."""
         return self.target.get(f"/subjects/{PLACEHOLDER_SUBJECT}/versions/1?deleted=true")["id"] + 1
 
+    def uncopied(self) -> dict[str, str]:
+        sessions = self.session(self.source), self.session(self.target)
+        account = with_schemas(SourceAccount(()), *sessions, DEFINITION, is_planned=False)
+        return {item.name: item.reason for item in account.items if item.reason}
+
     def copy(self, *topics: str, has_prefix: bool = False) -> list[str]:
         problems = self.copier(DEFINITION._replace(has_prefix=has_prefix), topics, Deadline(120))
         return [found.problem for found in problems]
@@ -71,8 +78,14 @@ def test_subjects_keep_ids_and_references_and_get_the_prefix_of_their_topic(both
     both.source.register("orders-value", avro_record("a"))
     both.source.register("carts-value", REFERRER, references=[("Order", "orders-value", 1)])
     both.source.register("shop.Event", avro_record("e", name="Event"))
+    both.source.register("b.returned-value", avro_record("r"))  # a copy from the target
     assert both.copy("carts", has_prefix=True) == []
-    assert versions(both.target) == [("a.carts-value", 1, 3), ("a.orders-value", 1, 2), ("shop.Event", 1, 4)]
+    assert versions(both.target) == [
+        ("a.carts-value", 1, 3),
+        ("a.orders-value", 1, 2),
+        ("a.other-value", 1, 1),
+        ("shop.Event", 1, 4),
+    ]
     assert both.target.get("/schemas/ids/3")["references"][0]["subject"] == "a.orders-value"
     assert both.target.get("/config/a.carts-value")["compatibilityLevel"] == "NONE"
     assert both.target.register("a.carts-value", avro_record("n", name="New")) == both.first_own_id > 50_000
@@ -210,8 +223,7 @@ def test_a_subject_that_grew_on_both_sides_gets_the_ids_of_both(
         SchemaCopier(both.session(both.target), both.session(both.source))(DEFINITION, ["carts"], Deadline(120)) == []
     )
     assert (ids(both.target), ids(both.source)) == ([*common, own, copied, later], [*common, copied, later, own])
-    states = subject_states(both.session(both.source), both.session(both.target), DEFINITION, ["carts"])
-    assert not any(state.conflict or state.lacks_versions for state in states.values())
+    assert both.uncopied() == {}
 
 
 def test_an_unrelated_subject_of_the_same_name_is_not_continued(both: Registries) -> None:
@@ -235,10 +247,64 @@ def test_a_registry_without_the_import_mode_is_named_as_the_cause(both: Registri
     with scripted_http(like_karapace) as server:
         sessions = both.session(both.source), both.session(RegistryClient(server.url))
         [problem] = SchemaCopier(*sessions)(DEFINITION, ["orders"], Deadline(120))
-        assert "cannot import schemas" in subject_states(*sessions, DEFINITION, ["orders"])["orders-value"].conflict
+        assert "cannot import schemas" in problem.problem
     assert ("--topic _schemas" in problem.advice, "may remain" in problem.advice) == (True, False)
 
 
 def test_one_registry_on_both_sides_is_refused(both: Registries) -> None:
     with pytest.raises(UsageError, match="the same schema registry"):
         SchemaCopier(both.session(both.source), both.session(both.source))(DEFINITION, [], Deadline(120))
+
+
+def test_settings_follow_also_for_a_read_only_subject_and_survive_the_way_back(both: Registries) -> None:
+    def settings(registry: RegistryClient) -> list[object]:
+        return [registry.get(path) for path in ("/config", "/config/orders-value", "/mode/orders-value")]
+
+    both.source.call("PUT", "/config", {"compatibility": "FULL_TRANSITIVE", "normalize": True})
+    for field, normalize in (("a", True), ("b", False)):
+        both.source.call("PUT", "/mode/orders-value", {"mode": "READWRITE"})
+        both.source.call("PUT", "/config/orders-value", {"compatibility": "NONE", "normalize": normalize})
+        both.source.register("orders-value", avro_record(field))
+        both.source.call("PUT", "/mode/orders-value", {"mode": "READONLY"})
+        assert both.copy() == []
+        assert (settings(both.target), versions(both.target)) == (settings(both.source), versions(both.source))
+    back = SchemaCopier(both.session(both.target), both.session(both.source))
+    assert back(DEFINITION._replace(reverses="a"), [], Deadline(120)) == []
+    assert settings(both.source) == settings(both.target)
+
+
+def test_a_changed_or_removed_level_is_pending_until_the_next_round(both: Registries) -> None:
+    both.source.register("orders-value", avro_record("a"))
+    assert both.copy() == []
+    for method, body in (("PUT", {"compatibility": "FULL"}), ("DELETE", None)):
+        both.source.call(method, "/config/orders-value", body)
+        assert "orders-value has a setting" in both.copier.plan(DEFINITION, [], Deadline(120)).pending
+        assert both.uncopied() == {"compatibility of subject orders-value": "not_yet"}
+        assert (both.copy(), both.uncopied()) == ([], {})
+
+
+def test_settings_that_are_in_use_on_the_target_stay_and_are_listed(both: Registries) -> None:
+    both.source.register("moved-value", avro_record("a"))
+    assert both.copy() == []
+    both.target.register("own", avro_record("b"))
+    for path in ("/config", "/config/moved-value"):
+        both.target.call("PUT", path, {"compatibility": "FULL"})
+    both.source.call("PUT", "/mode", {"mode": "READONLY"})
+    assert both.copier(DEFINITION._replace(topics=("later",)), ["later"], Deadline(120)) == []
+    assert both.target.get("/config/moved-value")["compatibilityLevel"] == "FULL"
+    differing = {name for name, reason in both.uncopied().items() if reason == "differs"}
+    assert differing == {"compatibility of the schema registry", "mode of the schema registry"}
+    both.source.call("PUT", "/mode", {"mode": "READWRITE"})
+    both.source.call("DELETE", "/subjects/moved-value")
+    assert both.copier(DEFINITION._replace(topics=("later",)), ["later"], Deadline(120)) == []
+    assert both.target.get("/subjects") == ["moved-value", "own"]
+
+
+def test_a_conflict_in_the_subject_of_another_topic_is_a_warning_unless_it_is_referenced(both: Registries) -> None:
+    both.target.register("own", avro_record("x", name="Own"))
+    both.source.register("orders-value", avro_record("a"))
+    assert both.copy("carts") == []
+    assert "orders-value is not copied" in both.warnings[0]
+    assert both.uncopied()["orders-value"] == "stopped"
+    both.source.register("carts-value", REFERRER, references=[("Order", "orders-value", 1)])
+    assert len(both.copy("carts")) == 2

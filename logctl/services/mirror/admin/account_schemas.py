@@ -1,0 +1,76 @@
+"""Turns the comparison of a mirror's two registries into items of the account."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from logctl.admin.contexts.services import reported_cluster_id
+from logctl.admin.contexts.session import Session
+from logctl.common.errors import AccessDenied
+from logctl.services.mirror.admin.account_comparison import differing_item
+from logctl.services.mirror.admin.schema_settings import ComparedSettings
+from logctl.services.mirror.admin.schemas import SchemaCopier, SchemasPlan, subject_rule
+from logctl.services.mirror.model.account import (
+    AccountItem,
+    AccountKind,
+    AccountReason,
+    SourceAccount,
+)
+from logctl.services.mirror.model.account_rules import with_items
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.registry.admin.connection import registry_of
+from logctl.services.registry.plugin import REGISTRY
+
+
+def with_schemas(
+    account: SourceAccount, reading: Session, writing: Session, definition: MirrorDefinition, *, is_planned: bool
+) -> SourceAccount:
+    """Add the subjects and the registry's differing settings. `is_planned`: count what the mirror would write."""
+    plan = SchemaCopier(reading, writing).plan(definition, account.mirrored_topics(), writing.deadline, is_quick=True)
+    if not plan.conflicts and (is_planned or not plan.missing):
+        account = _with_registry_topic(account, reading, definition)
+    if plan.has_unread_settings:
+        reason = "the registry has too many subjects to compare all their settings here"
+        account = account.with_unlisted(AccountKind.SETTING, reason)
+    settings = [item for compared in plan.settings for item in _setting_items(compared, is_planned)]
+    return with_items(account, [*_subject_items(plan, definition, is_planned), *settings])
+
+
+def _subject_items(plan: SchemasPlan, definition: MirrorDefinition, is_planned: bool) -> Iterator[AccountItem]:
+    lacking = {gap.subject.name for gap in plan.gaps if gap.missing and not is_planned}
+    for name, copy in plan.names.items():
+        item = AccountItem(AccountKind.SUBJECT, name)
+        if copy is None:
+            rule = subject_rule(definition, name)
+            yield item._replace(
+                reason=AccountReason.RULE if rule else AccountReason.LOOP, detail=rule, is_selected=False
+            )
+        elif copy in plan.conflicts:
+            yield item._replace(reason=AccountReason.STOPPED, detail=plan.conflicts[copy].problem)
+        else:
+            yield item._replace(reason=AccountReason.NOT_YET) if copy in lacking else item
+
+
+def _setting_items(settings: ComparedSettings, is_planned: bool) -> Iterator[AccountItem]:
+    target = settings.wanted if is_planned else settings.target
+    for name in {*settings.source, *target}:
+        if (original := settings.source.get(name)) != target.get(name):
+            item = differing_item(AccountKind.SETTING, f"{name} of {settings.owner}", original, target.get(name))
+            is_followed = settings.wanted.get(name) == original
+            yield item._replace(reason=AccountReason.NOT_YET, is_selected=True) if is_followed else item
+
+
+def _with_registry_topic(account: SourceAccount, reading: Session, definition: MirrorDefinition) -> SourceAccount:
+    """Count the registry's topic as copied. No registry reports its topic's name, so the topics of several registries,
+    or of another registry than the copied one, still need the operator's decision."""
+    topics = [item for item in account.items if item.is_registry_topic]
+    if len(topics) != 1:
+        return account
+    try:
+        cluster_id = reported_cluster_id(registry_of(reading).service, REGISTRY, reading.deadline)
+    except AccessDenied:
+        cluster_id = None
+    if cluster_id and cluster_id != definition.source_cluster_id:
+        return account
+    copied = topics[0]._replace(reason=None, detail="")
+    return account._replace(items=tuple(copied if item.key == copied.key else item for item in account.items))
