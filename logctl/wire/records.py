@@ -175,6 +175,12 @@ def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     return tuple.__new__(BatchHeader, fields)  # in half the time of the constructor
 
 
+def is_other_batch(header: BatchHeader, next_offset: int, checksum: int) -> bool:
+    """Whether the first batch that is fetched from the offset before `next_offset` shows another history."""
+    is_compacted = header.count <= header.last_offset_delta or header.attributes & DELETE_HORIZON
+    return header.base_offset < next_offset and header.crc != checksum and not is_compacted
+
+
 def check_batch(buffer: Buffer, position: int = 0, end: int | None = None) -> BatchHeader:
     """The header at `position`, once length, format and checksum have been found right.
 

@@ -14,13 +14,13 @@ from support.clusters.registry_process import NODE_SETTINGS
 from support.command_runner import CommandResult
 from support.waiting import settles, wait_until
 
+from logctl.client.admin import share_positions
+from logctl.client.admin.share_positions import SharePosition
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
 from logctl.services.mirror.admin import actions
-from logctl.services.mirror.model import share_groups
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.group_records import GroupRecord, changed_entries
-from logctl.services.mirror.model.share_groups import SharePosition
 
 Logctl = Callable[..., CommandResult]
 JOBS = [b"v6", b"v7", b"v8", b"v9"]
@@ -162,7 +162,7 @@ def test_a_failover_discards_unreported_acknowledgements_and_keeps_those_of_the_
         patch.setattr(actions, "_committed_offsets", interrupt)
         target.logctl(*failover, code=4)
         accept_all()
-        patch.setattr(share_groups, "share_position", lambda stored, *_: SharePosition(*[stored.offset] * 2, None))
+        patch.setattr(share_positions, "share_position", lambda stored, *_: SharePosition(*[stored.offset] * 2, None))
         target.logctl(*failover, code=1)  # without a lag, as on Apache Kafka 4.1
     accept_all()
     assert "acknowledged" in logctl(*failover).err

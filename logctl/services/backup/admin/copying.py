@@ -17,10 +17,9 @@ from logctl.common.errors import Cancelled
 from logctl.services.backup.admin.source import BackupSource
 from logctl.services.backup.model.points import Extent, SavedPartition
 from logctl.services.backup.model.store import BackupStore, data_key
-from logctl.services.mirror.model.source_history import is_other_batch
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
-from logctl.wire.records import check_batch
+from logctl.wire.records import check_batch, is_other_batch
 
 _FETCH_BYTES: Final = 3584 << 10
 """A connection reuses its receive buffer for responses up to 4 MiB."""

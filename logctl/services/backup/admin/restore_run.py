@@ -34,8 +34,10 @@ from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity
 from logctl.client.admin.group_kinds import SHARE
+from logctl.client.admin.group_states import has_members, listed_groups, named_groups
 from logctl.client.admin.groups import GroupOverview
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets
+from logctl.client.admin.share_positions import read_offsets
 from logctl.client.deadline import Backoff
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, LogctlError, OperationFailed
@@ -47,8 +49,6 @@ from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupDamaged
-from logctl.services.mirror.model.group_offsets import has_members, listed_groups, named_groups
-from logctl.services.mirror.model.share_groups import read_offsets
 
 RESTORE: Final = "backup-topic.restore"
 _PROGRESS_S: Final = 0.2

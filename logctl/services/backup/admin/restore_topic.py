@@ -22,6 +22,8 @@ from logctl.admin.restoring.target import (
 from logctl.admin.topics.changes import CreateTopicArguments, create
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_settings
+from logctl.client.admin.group_states import named_groups
+from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import now_ms
 from logctl.services.backup.admin.location import StoreLocation
@@ -40,8 +42,6 @@ from logctl.services.backup.admin.restore_run import (
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupStore
-from logctl.services.mirror.model.group_offsets import named_groups
-from logctl.services.mirror.model.share_groups import group_obstacles
 
 
 class TopicOptions(NamedTuple):

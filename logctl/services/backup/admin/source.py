@@ -14,7 +14,9 @@ from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
+from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
+from logctl.client.admin.share_positions import read_share_positions, share_names
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff
 from logctl.client.link import NotOffered
@@ -22,8 +24,6 @@ from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
-from logctl.services.mirror.model.group_offsets import listed_groups
-from logctl.services.mirror.model.share_groups import read_share_positions, share_names
 from logctl.services.registry.plugin import REGISTRY
 from logctl.wire.primitives import uuid_text
 

@@ -12,6 +12,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
 from logctl.admin.wording import counted
 from logctl.client.admin.offsets import Failures
+from logctl.client.admin.share_positions import read_offsets
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -40,7 +41,6 @@ from logctl.services.mirror.model.control import ControlReader, ControlWriter, M
 from logctl.services.mirror.model.group_rules import GroupTranslation, share_groups_of
 from logctl.services.mirror.model.group_sync import commit_groups, plan_groups
 from logctl.services.mirror.model.names import check_mirror_name
-from logctl.services.mirror.model.share_groups import read_offsets
 
 _INSTANCE_EXIT_S: Final = 5.0
 _PROPAGATION_S: Final = 10.0

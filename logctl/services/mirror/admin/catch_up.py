@@ -9,6 +9,7 @@ from logctl.admin.changes.events import Progressed
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.admin.group_states import named_groups
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
@@ -27,7 +28,6 @@ from logctl.services.mirror.admin.partition_progress import (
     with_purges,
 )
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
-from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.instance_status import copies_as_0_4, earlier_release_problem
 from logctl.services.mirror.model.offset_map import OffsetTranslator
 from logctl.services.mirror.model.progress import PartitionStop, StopCause

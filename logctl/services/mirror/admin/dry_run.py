@@ -12,8 +12,10 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.group_states import has_members, listed_groups
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.share_positions import group_obstacles, read_offsets, share_names
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -29,11 +31,10 @@ from logctl.services.mirror.model.acls import plan_acls
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, records_left_out
-from logctl.services.mirror.model.group_offsets import explain_denials, has_members, listed_groups
+from logctl.services.mirror.model.group_denials import explain_denials
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition
-from logctl.services.mirror.model.share_groups import group_obstacles, read_offsets, share_names
 from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_planner import plan_topics
 

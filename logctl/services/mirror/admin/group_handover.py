@@ -12,13 +12,13 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import SET, Entity, alter_configs
 from logctl.client.admin.group_kinds import SHARE, STREAMS
+from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.groups import serves_groups
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.groups import by_group
 from logctl.services.mirror.admin.held_back import planned_operations
-from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.group_rules import GroupTranslation, is_followed, share_groups_of
 from logctl.services.mirror.model.group_settings import (
     SettingsByGroup,

@@ -11,6 +11,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.group_states import group_states
 from logctl.client.admin.offsets import fetch_offsets, pending_offsets
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
@@ -21,7 +22,6 @@ from logctl.services.mirror.admin.finding import find_mirror, reachable_source
 from logctl.services.mirror.admin.listing import MIRROR_GROUPS, ListedMirrorGroup
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import group_states
 from logctl.services.mirror.model.group_rules import GroupTranslation, GroupVerdict, is_followed
 from logctl.services.mirror.model.group_sync import plan_groups
 

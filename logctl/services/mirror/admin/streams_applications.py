@@ -15,11 +15,11 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.streams_ownership import GroupEvidence, Ownership, role_of
 from logctl.admin.wording import listed
+from logctl.client.admin.group_states import group_states
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import group_states
 from logctl.services.mirror.model.group_records import group_records
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.selection import is_selected

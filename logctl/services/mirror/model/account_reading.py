@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from types import MappingProxyType
 
+from logctl.client.admin.group_states import has_members, listed_groups
+from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -17,7 +19,6 @@ from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.deleted_copies import DeletedSpan, deleted_copies
 from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
-from logctl.services.mirror.model.group_offsets import has_members, listed_groups
 from logctl.services.mirror.model.group_records import group_records
 from logctl.services.mirror.model.instance_status import earlier_release_problem
 from logctl.services.mirror.model.names import mirror_maker_topics
@@ -25,7 +26,6 @@ from logctl.services.mirror.model.other_mirrors import copies_of_same_source
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.selection import is_requested, skip_reason
 from logctl.services.mirror.model.service_selection import holds_schemas, withheld_reason, withheld_topics
-from logctl.services.mirror.model.share_groups import group_obstacles
 from logctl.services.mirror.model.source_inventory import read_inventory
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.services.mirror.model.topic_records import stored_topics

@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from logctl.client.admin.share_positions import SharePosition
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
-from logctl.services.mirror.model.share_groups import SharePosition
 
 _PREFIX: Final = "group/"
 _LAST_READ_KEY: Final = "groups"

@@ -7,18 +7,18 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.client.admin.group_kinds import SHARE
+from logctl.client.admin.group_states import has_members, named_groups
 from logctl.client.admin.offsets import OffsetAndMetadata
+from logctl.client.admin.share_positions import SharePosition
 from logctl.client.positions import TopicPartition
 from logctl.common.patterns import matches
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import has_members, named_groups
 from logctl.services.mirror.model.group_records import GroupRecord
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.names import GROUP_PREFIX
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
 from logctl.services.mirror.model.progress import CopyPosition
 from logctl.services.mirror.model.selection import is_selected
-from logctl.services.mirror.model.share_groups import SharePosition
 
 _LEFT_OUT: Final = ("console-consumer-", "__")
 

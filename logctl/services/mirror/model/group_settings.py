@@ -9,6 +9,8 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from logctl.client.admin.configs import Entity, describe_each, existing
+from logctl.client.admin.group_states import listed_groups
+from logctl.client.admin.share_positions import read_offsets, share_names
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
@@ -17,9 +19,7 @@ from logctl.common.errors import AccessDenied
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import listed_groups
 from logctl.services.mirror.model.group_rules import is_followed
-from logctl.services.mirror.model.share_groups import read_offsets, share_names
 
 _PREFIX: Final = "group-settings/"
 _GROUPS_AT_ONCE: Final = 200

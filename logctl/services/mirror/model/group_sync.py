@@ -15,14 +15,16 @@ from functools import partial
 from typing import NamedTuple
 
 from logctl.client.admin.group_kinds import SHARE, STREAMS
+from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets, fetch_offsets
+from logctl.client.admin.share_positions import group_obstacles, read_offsets, read_share_positions, share_names
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import explain_denials, listed_groups
+from logctl.services.mirror.model.group_denials import explain_denials
 from logctl.services.mirror.model.group_records import (
     GroupPartition,
     GroupRecord,
@@ -48,7 +50,6 @@ from logctl.services.mirror.model.group_settings import (
 from logctl.services.mirror.model.group_translator import GroupTranslator
 from logctl.services.mirror.model.mirror_maker_records import MirrorMakerTopics
 from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
-from logctl.services.mirror.model.share_groups import group_obstacles, read_offsets, read_share_positions, share_names
 from logctl.services.mirror.model.source_history import SourceHistory
 
 

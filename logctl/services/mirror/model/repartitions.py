@@ -13,13 +13,13 @@ from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.admin.configs import TopicSettings, topic_settings
+from logctl.client.admin.group_states import group_states
 from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
-from logctl.services.mirror.model.group_offsets import group_states
 
 _NAME: Final = re.compile(r".+-.+-(repartition|subscription-(registration|response)(-\d+)?-topic)", re.IGNORECASE)
 """The requests and responses of a foreign-key join are repartition topics too."""

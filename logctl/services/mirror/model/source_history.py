@@ -17,18 +17,12 @@ from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.progress import CopyPosition
 from logctl.wire.primitives import ZERO_UUID
-from logctl.wire.records import DELETE_HORIZON, HEADER_BYTES, BatchHeader, read_header
+from logctl.wire.records import HEADER_BYTES, BatchHeader, is_other_batch, read_header
 
 _RESPONSE_BYTES: Final = 4 << 20
 _FIRST_PARTITION_BYTES: Final = 32 << 10
 _PARTITION_BYTES: Final = 1100 << 10
 """For the partitions whose batch did not fit into the first response."""
-
-
-def is_other_batch(header: BatchHeader, next_offset: int, checksum: int) -> bool:
-    """Whether the first batch that is fetched from the offset before `next_offset` shows another history."""
-    is_compacted = header.count <= header.last_offset_delta or header.attributes & DELETE_HORIZON
-    return header.base_offset < next_offset and header.crc != checksum and not is_compacted
 
 
 class SourceHistory:

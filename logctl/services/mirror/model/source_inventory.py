@@ -7,17 +7,17 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
+from logctl.client.admin.group_states import has_members
 from logctl.client.admin.groups import GroupOverview, list_broker_groups
 from logctl.client.admin.offsets import Failures
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.share_positions import read_offsets, share_names
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.services.mirror.model.account import AccountKind
-from logctl.services.mirror.model.group_offsets import has_members
-from logctl.services.mirror.model.share_groups import read_offsets, share_names
 from logctl.wire import errors
 
 

@@ -22,7 +22,6 @@ from logctl.client.message_sets import codec_of, is_message
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop
-from logctl.services.mirror.model.source_history import is_other_batch
 from logctl.services.mirror.server import source_stops
 from logctl.services.mirror.server.batches_rewriter import (
     BatchRewriter,
@@ -37,6 +36,7 @@ from logctl.wire.records import (
     BatchHeader,
     CorruptBatch,
     check_batch,
+    is_other_batch,
     iter_batches,
     read_header,
 )

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from logctl.client.admin.group_states import named_groups
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirroredTopic
-from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.model.topic_stops import last_copy_advice
 from logctl.services.mirror.server.batches_rewriter import DamagedRecords, OversizedRecord

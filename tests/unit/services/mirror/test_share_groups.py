@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.client.admin.offsets import OffsetAndMetadata, StartOffset
+from logctl.client.admin.share_positions import SharePosition, share_position
 from logctl.client.admin.share_windows import StoredFront
 from logctl.services.mirror.admin.group_handover import share_warnings
 from logctl.services.mirror.admin.verify.groups import missing_before_failover
@@ -17,7 +18,6 @@ from logctl.services.mirror.model.group_rules import (
     unmoved_groups,
 )
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
-from logctl.services.mirror.model.share_groups import SharePosition, share_position
 
 COMMITTED = {"jobs": {"share.isolation.level": "read_committed"}}
 

@@ -12,7 +12,7 @@ from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.admin.finding import FoundMirror
-from logctl.services.mirror.model.group_offsets import explain_denials
+from logctl.services.mirror.model.group_denials import explain_denials
 from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord, group_records
 from logctl.services.mirror.model.group_rules import GroupTranslation, GroupVerdict
 from logctl.services.mirror.model.group_sync import GroupsPlan, GroupSync

@@ -1,9 +1,9 @@
-"""The states of many groups, and the mirror's messages about groups that it may not read or write."""
+"""Lists many groups with their states, and names groups in messages."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from typing import Final, Literal
+from typing import Final
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
 from logctl.client.admin.group_kinds import SHARE
@@ -14,7 +14,7 @@ from logctl.client.coordinators import (
 )
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.errors import LogctlError
 
 _NAMED_GROUPS: Final = 10
 
@@ -28,25 +28,6 @@ def named_groups(groups: Collection[str]) -> str:
     """'group a', or 'groups a, b and 4 more'."""
     more = f" and {len(groups) - _NAMED_GROUPS:,} more" if len(groups) > _NAMED_GROUPS else ""
     return f"{'group' if len(groups) == 1 else 'groups'} {', '.join(sorted(groups)[:_NAMED_GROUPS])}{more}"
-
-
-def explain_denials(failures: Failures, side: Literal["source", "target"]) -> None:
-    """Give the groups that this side has just denied one error, with the missing right. A user with Describe on the
-    cluster can list every group, also without a right on it."""
-    right = "Describe" if side == "source" else "Read"
-    for code, denied, resources in (
-        ("GROUP_AUTHORIZATION_FAILED", "access to", "the mirrored groups"),
-        ("TOPIC_AUTHORIZATION_FAILED", "access to the topics of", "the mirrored topics"),
-    ):
-        keys = [key for key, error in failures.items() if key.startswith("group ") and error.kafka_name == code]
-        keys = [key for key in keys if not failures[key].hint]
-        explained = AccessDenied(
-            f"the {side} cluster denies {denied} {named_groups([key.removeprefix('group ') for key in keys])}",
-            f"grant {right} on {resources} to the mirror's user on the {side} cluster, "
-            "or choose the groups with --group and --exclude-group of `logctl mirror run`",
-        )
-        explained.kafka_name = code
-        failures.update(dict.fromkeys(keys, explained))
 
 
 def group_states(
