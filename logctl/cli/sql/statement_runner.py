@@ -43,7 +43,7 @@ class StatementRunner:
         self.session = session
         self._common = common
         self._options = options
-        self._flag_from_beginning = options.from_beginning
+        self._initial_options = options
 
     def run_script(self, statements: Sequence[ScriptStatement]) -> int:
         """Returns the exit code. The syntax of all KSQL statements is checked before the first statement runs."""
@@ -55,15 +55,14 @@ class StatementRunner:
             CreateAsSelect,
             CreateRelation,
             InsertSelect,
-            SetOffsetReset,
+            SetProperty,
         )
 
         codes: list[int] = []
         creations: list[CreateStatement] = []
         for statement, meaning in zip(statements, parsed, strict=True):
-            if isinstance(meaning, SetOffsetReset):
-                chosen = self._flag_from_beginning if meaning.from_beginning is None else meaning.from_beginning
-                self._options = self._options._replace(from_beginning=chosen)
+            if isinstance(meaning, SetProperty):
+                self._options = self._options.with_property(meaning, self._initial_options)
             elif isinstance(meaning, CreateRelation | CreateAsSelect | InsertSelect):
                 from logctl.services.sql.admin.create import CreateStatement
 

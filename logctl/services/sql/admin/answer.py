@@ -5,10 +5,13 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.model.continuous.plan import SqlColumn
+
+if TYPE_CHECKING:
+    from logctl.services.sql.model.ksql.statements import SetProperty
 
 SqlRow = tuple[Any, ...]
 
@@ -23,7 +26,8 @@ class SqlOptions(NamedTuple):
     `memory_bytes`: DuckDB's limit. `parquet_file`: the rows of an ad-hoc query go there, and the answer has none.
     `allowed_files`: the files that an ad-hoc query may read. `from_beginning`: SET 'auto.offset.reset'; None if it was
     not set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any
-    thread to stop an ad-hoc query that has not returned its answer yet; `ask` then raises Cancelled."""
+    thread to stop an ad-hoc query that has not returned its answer yet; `ask` then raises Cancelled.
+    `merges_updates`: SET 'cache.max.bytes.buffering' above 0. `idle_wait_ms`: SET 'max.task.idle.ms'."""
 
     strict: bool = False
     masks: tuple[str, ...] = ()
@@ -34,6 +38,13 @@ class SqlOptions(NamedTuple):
     from_beginning: bool | None = None
     on_progress: Callable[[int, int], None] = lambda records_read, records_total: None
     cancelled: threading.Event | None = None
+    merges_updates: bool = False
+    idle_wait_ms: int | None = None
+
+    def with_property(self, statement: SetProperty, initial: SqlOptions) -> SqlOptions:
+        """Return the options after a SET. UNSET restores the value of `initial`."""
+        value: Any = getattr(initial, statement.option) if statement.value is None else statement.value
+        return self._replace(**{statement.option: value})
 
 
 class SqlAnswer:

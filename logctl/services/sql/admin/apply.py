@@ -32,7 +32,7 @@ class ApplyStatements(NamedTuple):
         from logctl.services.sql.admin.control import DropRelation
         from logctl.services.sql.admin.create import CreateDefinitions, CreateStatement, Creation
         from logctl.services.sql.model.ksql.parsing import parse_statement
-        from logctl.services.sql.model.ksql.statements import DropStatement, SetOffsetReset
+        from logctl.services.sql.model.ksql.statements import DropStatement, SetProperty
 
         script = self.text if self.file is None else read_text(self.file, "--file", max_bytes=SCRIPT_MAX_BYTES)
         texts = split_statements(script or "")
@@ -45,8 +45,8 @@ class ApplyStatements(NamedTuple):
                 raise UsageError(": ".join(filter(None, (place, error.message))), error.hint) from None
             if isinstance(statement, DropStatement) and len(texts) == 1:
                 return DropRelation(statement).resolve(session)
-            if isinstance(statement, SetOffsetReset):
-                options = options._replace(from_beginning=statement.from_beginning)
+            if isinstance(statement, SetProperty):
+                options = options.with_property(statement, SqlOptions())
             elif isinstance(statement, Creation):
                 creations.append(CreateStatement(text, statement, options, place))
             else:

@@ -320,6 +320,8 @@ class _DefinitionDraft:
             new_queries.topic_ids(topics),
             cast(QueryEngine, entry.options.engine),
             created_ms=now_ms(),
+            merges_updates=entry.options.merges_updates and plan.can_merge_updates,
+            idle_wait_ms=entry.options.idle_wait_ms,
         )
         if query.engine == "flink":
             observe_jobs(session, ())  # raises before any change if no gateway answers

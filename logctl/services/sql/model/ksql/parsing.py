@@ -25,7 +25,7 @@ from logctl.services.sql.model.ksql.statements import (
     PushQuery,
     QueryControl,
     SelectClauses,
-    SetOffsetReset,
+    SetProperty,
     ShowStatement,
     SqlStatement,
     TextPosition,
@@ -41,6 +41,13 @@ _REDEFINE: Final = "To change a stream or table, drop it, then create it again."
 _FUNCTIONS: Final = "docs/reference/ksql.md lists the supported SQL functions."
 _VARIABLES: Final = "Write values directly in the SQL statement, without variables."
 _TYPES: Final = "Write the full SQL data type in each column definition, instead of a custom type's name."
+_OPTIONS: Final = {
+    "auto.offset.reset": "from_beginning",
+    "cache.max.bytes.buffering": "merges_updates",
+    "statestore.cache.max.bytes": "merges_updates",
+    "max.task.idle.ms": "idle_wait_ms",
+}
+_PROPERTIES: Final = f"SET and UNSET accept only the properties {', '.join(map(repr, _OPTIONS))}."
 _UNSUPPORTED: Final = {
     "CREATE OR REPLACE": _REDEFINE,
     "CREATE SOURCE CONNECTOR": _CONNECTORS,
@@ -58,7 +65,7 @@ _UNSUPPORTED: Final = {
     "SHOW SOURCE CONNECTORS": _CONNECTORS,
     "SHOW SINK CONNECTORS": _CONNECTORS,
     "SHOW FUNCTIONS": _FUNCTIONS,
-    "SHOW PROPERTIES": "The only property that SET accepts is 'auto.offset.reset'.",
+    "SHOW PROPERTIES": _PROPERTIES,
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
     "EXPLAIN": "`logctl sql query describe` shows the details of a running query.",
@@ -272,14 +279,19 @@ class _StatementParser(SelectParser):
         name = self.take_string()
         if name is None:
             self.fail_expecting("a property name in single quotes", "Write SET 'auto.offset.reset' = 'earliest'.")
-        if name.lower().removeprefix("ksql.streams.") != "auto.offset.reset":
-            hint = "The SET and UNSET statements support only the property 'auto.offset.reset'."
-            raise refusal(position, f"The property {name!r} is not supported in SET or UNSET.", hint)
+        option = _OPTIONS.get(name.lower().removeprefix("ksql.streams."))
+        if option is None:
+            raise refusal(position, f"The property {name!r} is not supported in SET or UNSET.", _PROPERTIES)
         if is_unset:
-            return SetOffsetReset(None)
+            return SetProperty(option, None)
         self.expect("=")
         position = self.position
         value = (self.take_string() or "").lower()
-        if value not in ("earliest", "latest"):
-            raise refusal(position, "'auto.offset.reset' must be 'earliest' or 'latest', in single quotes.")
-        return SetOffsetReset(value == "earliest")
+        if option == "from_beginning":
+            if value not in ("earliest", "latest"):
+                raise refusal(position, "'auto.offset.reset' must be 'earliest' or 'latest', in single quotes.")
+            return SetProperty(option, value == "earliest")
+        if not re.fullmatch("[0-9]{1,19}", value) or int(value) >= 1 << 63:
+            message = f"{name!r} must be a BIGINT of 0 or more, in single quotes."
+            raise refusal(position, message, f"For example, write SET {name!r} = '60000'.")
+        return SetProperty(option, int(value) > 0 if option == "merges_updates" else int(value))

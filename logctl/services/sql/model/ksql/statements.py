@@ -208,10 +208,11 @@ class QueryControl:
 
 
 @dataclass(frozen=True)
-class SetOffsetReset:
-    """SET 'auto.offset.reset'. `from_beginning`: None after UNSET."""
+class SetProperty:
+    """SET or UNSET. `option`: the field of SqlOptions that the property sets. `value`: None for UNSET."""
 
-    from_beginning: bool | None
+    option: str
+    value: bool | int | None
 
 
 QueryStatement = CreateAsSelect | InsertSelect | PushQuery
@@ -225,5 +226,5 @@ SqlStatement = (
     | PrintStatement
     | DropStatement
     | QueryControl
-    | SetOffsetReset
+    | SetProperty
 )
