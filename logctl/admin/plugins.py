@@ -81,6 +81,8 @@ class ResourceKind(NamedTuple):
     """A plan with such a resource is confirmed by that resource's name alone."""
     implies: tuple[str, ...] = ()
     """The kinds that change along with this kind, and that a confirmation does not name."""
+    changes_cluster: bool = True
+    """False: a plan with only such steps does not count as the 'last' change."""
     applies_despite_failure: bool = False
     """A failed step may have taken effect, so an undo includes the step."""
     not_restored: tuple[str, ...] = ()
@@ -227,6 +229,8 @@ class Plugin(NamedTuple):
     """(plan, session) -> plan. In a context with a backup store, adds SAVE_FIRST to the steps that delete records."""
     save_first: str = ""
     """(session, the value of SAVE_FIRST) -> events. Runs before such a step, which is not sent after an error."""
+    saved_hint: str = ""
+    """(the values of SAVE_FIRST) -> the hint of a refused undo, which says how to get the saved records back."""
 
 
 @cache

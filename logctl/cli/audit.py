@@ -147,7 +147,7 @@ def show_command(
     """
     from logctl.admin.contexts.target import ClusterTarget
 
-    history = _history_for(plan_id, ClusterTarget(bootstrap, context), is_confirmed=True)
+    history = _history_for(_history(), plan_id, ClusterTarget(bootstrap, context), is_confirmed=True)
     return SHOWN.view([shown(history.find(required(plan_id, UNNAMED)))], **_of_journal(history))
 
 
@@ -169,7 +169,8 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
-    history = _history_for(plan_id, call.target, is_confirmed=call.flags.yes)
+    candidates = _history().candidates(plan_id or "", for_undo=False)
+    history = _history_for(candidates, plan_id, call.target, is_confirmed=call.flags.yes)
     record = history.to_resume(required(plan_id, UNNAMED))
     with connected(journalled_target(call.target, record), call.timeout) as session:
         return carry_out(plan_resume(session, record, Origin(call.flags.command)), call.flags)
@@ -191,7 +192,8 @@ def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.session import connected
 
-    history = _history_for(plan_id, call.target, is_confirmed=call.flags.yes)
+    candidates = _history().candidates(plan_id or "", for_undo=True)
+    history = _history_for(candidates, plan_id, call.target, is_confirmed=call.flags.yes)
     record = history.to_undo(required(plan_id, UNNAMED))
     with connected(journalled_target(call.target, record), call.timeout) as session:
         return carry_out(plan_undo(session, record, Origin(call.flags.command)), call.flags)
@@ -211,11 +213,10 @@ def _history() -> History:
     return history
 
 
-def _history_for(plan_id: str | None, target: ClusterTarget, *, is_confirmed: bool) -> History:
+def _history_for(history: History, plan_id: str | None, target: ClusterTarget, *, is_confirmed: bool) -> History:
     """Return the plans among which the id is looked up: for 'last', those of the selected cluster."""
     from logctl.cli.shell.journal_selection import records_to_search
 
-    history = _history()
     records = records_to_search(history.records, plan_id or "", target, is_confirmed=is_confirmed)
     return history._replace(records=records)
 

@@ -9,6 +9,7 @@ from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, UsageError
 
@@ -78,6 +79,12 @@ class JournalledPlan:
     @property
     def cluster_id(self) -> str | None:
         return self.document.get("cluster_id")
+
+    @property
+    def changes_cluster(self) -> bool:
+        """Return False for a plan whose steps all work elsewhere, such as a backup."""
+        kinds = [resource_kind(step["action"].partition(".")[0]) for step in self.document["steps"]]
+        return not kinds or any(kind.changes_cluster for kind in kinds)
 
     @property
     def moves_replicas(self) -> bool:
@@ -180,10 +187,22 @@ class History(NamedTuple):
     records: tuple[JournalledPlan, ...]
     damaged: int
 
+    def candidates(self, wanted: str, *, for_undo: bool) -> History:
+        """Return the plans that an undo or a resume can mean. A timer adds backups at any moment, so 'last' skips the
+        plans that do not change the cluster, except to resume an interrupted plan."""
+        if wanted != "last":
+            return self
+        kept = (
+            record
+            for record in self.records
+            if record.changes_cluster or (not for_undo and record.state == INTERRUPTED)
+        )
+        return self._replace(records=tuple(kept) or self.records)
+
     def to_resume(self, wanted: str) -> JournalledPlan:
         """Find the plan to resume, as `find` does. Reassignments and rolling restarts last long, so changes that were
         finished meanwhile do not hide the cluster's last of each kind from 'last'."""
-        newest = self.find(wanted)
+        newest = self.candidates(wanted, for_undo=False).find(wanted)
         if wanted != "last" or newest.state != DONE:
             return newest
         of_cluster = [record for record in self.records if newest.cluster_id in (None, record.cluster_id)]
@@ -195,7 +214,7 @@ class History(NamedTuple):
     def to_undo(self, wanted: str, command: str = "logctl audit undo") -> JournalledPlan:
         """Find the plan to undo, as `find` does. Raises Declined if 'last' is itself an undo, because undoing that
         would apply the change again. `command`: the words that take an id, for the hint."""
-        record = self.find(wanted)
+        record = self.candidates(wanted, for_undo=True).find(wanted)
         if wanted != "last" or not self._is_undo(record):
             return record
         unfinished = f"finish the undo with `logctl audit resume {record.plan_id}`; " if record.state != DONE else ""

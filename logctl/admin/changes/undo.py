@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, refuse_other_services
+from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step, Undo, refuse_other_services
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -25,7 +25,7 @@ from logctl.admin.changes.state_check import (
     vanished_warnings,
 )
 from logctl.admin.changes.tier_undo import without_lower_retention
-from logctl.admin.plugins import load
+from logctl.admin.plugins import hooks, load
 from logctl.common.errors import OperationFailed, StalePlan
 from logctl.security.secrets import concealed
 
@@ -58,7 +58,9 @@ class UndoPlan(NamedTuple):
         kept = [step for step in steps if not lost.intersection(about(plan, step))]
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
-            raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}")
+            raise OperationFailed(
+                f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}", _saved_hint(steps)
+            )
         changes = [change for change in reversed(plan.changes) if change.resource in there - lost]
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
@@ -96,7 +98,7 @@ class UndoPlan(NamedTuple):
             states = standings(there, snapshot)
         except StalePlan as error:
             hint = "undo the later change first (see `logctl audit list`), or make the wanted change directly"
-            raise StalePlan(error.message, hint) from error
+            raise StalePlan(error.message, _saved_hint(plan.steps[number] for number in sent) or hint) from error
         self._refuse_made_again(there, snapshot)
         begun = {resource for resource in states if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
         untouched = ChangeState.OPEN, ChangeState.VANISHED
@@ -112,6 +114,12 @@ class UndoPlan(NamedTuple):
                 moved.append((change._replace(before=left), seen))
         if moved:
             raise stale(moved)
+
+
+def _saved_hint(steps: Iterable[Step]) -> str:
+    """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
+    saved = [step.arguments[SAVE_FIRST] for step in steps if SAVE_FIRST in step.arguments]
+    return "; ".join(hint(saved) for hint in hooks(lambda plugin: plugin.saved_hint)) if saved else ""
 
 
 def _restorable(change: Change) -> Change:

@@ -50,7 +50,7 @@ class BackupCommands(Commands):
             store: An existing folder, or a URL such as s3://BUCKET/PREFIX. Default: the context's backup store.
             store_config: Credentials for the store, named as for tiered storage; give a secret as env:NAME or
                 file:PATH.
-            max_age: Also fail if the last complete point is older than this, such as 2h.
+            max_age: Also fail if the last complete point, or that of a regularly saved topic, is older, such as 2h.
         """
         return self._read("backup verify", locals())
 

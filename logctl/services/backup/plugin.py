@@ -13,7 +13,9 @@ PLUGIN = Plugin(
         ),
     ),
     resources=(
-        ResourceKind("backup-point", ".backup.admin.create", shown_by="backup list", previews_states=False),
+        ResourceKind(
+            "backup-point", ".backup.admin.create", shown_by="backup list", previews_states=False, changes_cluster=False
+        ),
         ResourceKind(
             "backup-topic",
             ".backup.admin.restore_run",
@@ -26,10 +28,12 @@ PLUGIN = Plugin(
             "observe_stores",
             shown_by="backup list",
             needs_broker=False,
+            changes_cluster=False,
             previews_states=False,
             ruled_actions=(RuledAction("backup-store.prune", "topic", "last_copies", is_deletion=True),),
         ),
     ),
     plan_saving=".backup.admin.deletions:with_saving",
     save_first=".backup.admin.deletions:save_first",
+    saved_hint=".backup.admin.deletions:saved_hint",
 )

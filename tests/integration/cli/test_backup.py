@@ -21,7 +21,8 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.client.span_reader import SpanReader
-from logctl.services.backup.model.selection import existing_topics
+from logctl.services.backup.model.points import new_point_id
+from logctl.services.backup.model.selection import existing_topics, overdue_topics
 from logctl.services.backup.model.store import BackupStore
 
 
@@ -266,6 +267,99 @@ def test_a_deletion_is_saved_first_and_can_be_undone(site):
     assert (site.values(site.topic), site.values(site.topic, site.topic)) == ("bc", "c")
     site.restore(f"--point {site.points()[0]['name']}")
     assert site.values() == "abc"
+
+
+def test_last_skips_backups_and_until_takes_the_topic_of_its_time(site):
+    site.run(f"topic delete {site.topic} -y")
+    site.run(f"topic create {site.topic}-other")
+    for _ in range(2):
+        site.run(f"backup create --topic {site.topic}-other")
+    site.run(f"backup prune --point {site.points()[-1]['name']} -y")
+    assert f"delete topic {site.topic}-other" in site.run("audit undo last --dry-run")
+    site.run(f"backup restore --topic {site.topic}")
+    site.produce("de")
+    until_ms = now_ms()
+    site.produce("x", f"--timestamp {until_ms + 1}")
+    site.save()
+    site.restore(f"--until @{until_ms}")
+    assert site.values() == "abcde"
+    assert "these topics stay saved" in site.run("backup prune --older-than 1ms --dry-run")
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_an_unfinished_restore_does_not_replace_its_backup(site, is_deleted):
+    site.run(f"topic delete {site.topic} -y")
+    [path], restore = site.objects("data"), f"backup restore --topic {site.topic}"
+    data = path.read_bytes()
+    path.write_bytes(data[::-1])
+    site.run(restore, 1)
+    path.write_bytes(data)
+    assert "unfinished restore" in site.save()
+    site.run("backup prune --older-than 1ms -y")
+    if is_deleted:
+        site.run(f"topic delete {site.topic} -y")
+    assert "restored 3 records" in site.run(restore)
+    assert "unfinished restore" not in site.save()
+    assert "already restored" in site.run(restore)
+
+
+def test_until_warns_of_old_event_times_and_of_an_empty_result(site):
+    old = f"--timestamp {now_ms() - 3_600_000}"
+    site.produce("d", old)
+    site.save()
+    for options in ("", old):
+        base, until_ms = site.points()[-1]["name"], now_ms()
+        site.produce("x", options)
+        site.save("--full")
+        assert (f"--point {base} without" in site.restore(f"--until @{until_ms} --dry-run")) == bool(options)
+    assert "restored topic is empty" in site.restore("--until 2020-01-01T00:00:00Z --dry-run")
+
+
+def test_records_that_streams_has_purged_are_no_gap(site):
+    application, site.topic = site.topic, f"{site.topic}-counts-repartition"
+    site.run(f"topic create {site.topic} --config retention.ms=-1")
+    site.save()
+    for end in (2, 4):
+        site.produce("ab")
+        commit(site.bootstrap, application, site.topic, 2)
+        site.unsaved(f"topic trim {site.topic} --before-offset {end}")
+        assert ("before they were saved" in site.save()) == (end == 4)
+
+
+@pytest.mark.parametrize(("runs", "overdue"), [("abcx a", "bc"), ("b a", ""), ("b b a", "b"), ("abc abc", "")])
+def test_max_age_applies_to_each_regularly_saved_topic(runs, overdue):
+    common = {"cluster_id": "", "deletion": "", "cluster_topics": list("abc")}
+    points = [
+        {**common, "id": new_point_id(time_ms), "topics": dict.fromkeys(names)}
+        for time_ms, names in enumerate(runs.split())
+    ]
+    assert overdue_topics(points, len(points) - 1) == list(overdue)
+
+
+def test_a_refused_undo_names_the_saved_point(site):
+    site.run(f"topic trim {site.topic} --before-offset 1 -y")
+    assert f"--point {site.points()[-1]['name']} --as" in site.run("audit undo last -y", 1)
+    site.run(f"topic delete {site.topic} -y")
+    site.run(f"topic create {site.topic}", env={"XDG_STATE_HOME": str(site.store.with_name("elsewhere"))})
+    assert f"--point {site.points()[-1]['name']} --as" in site.run("audit undo last -y", 9)
+
+
+def test_verify_advises_a_full_backup_only_until_there_is_one(site):
+    site.save()
+    site.objects("data")[0].unlink()
+    assert "--full" in site.run("backup verify", 1)
+    site.save("--full")
+    advice = site.run("backup verify", 1)
+    assert ("--full" in advice, "prune --point" in advice) == (False, True)
+
+
+def test_a_repeated_restore_refuses_other_settings_and_a_trimmed_topic(site):
+    site.save()
+    site.restore("--config retention.ms=1d")
+    assert "already restored" in site.restore("--config retention.ms=1d")
+    assert "config set" in site.restore("--config retention.ms=2d", 5)
+    site.unsaved(f"topic trim {site.copy} --before-offset 3")
+    assert "been trimmed" in site.restore(code=5)
 
 
 def test_an_open_transaction_is_named_and_stops_a_deletion(site):

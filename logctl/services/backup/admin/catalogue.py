@@ -53,7 +53,11 @@ def verify(
     store: _Store = None,
     store_config: _StoreSettings = None,
     max_age: Annotated[
-        str | None, Argument("Also fail if the last complete point is older than this, such as 2h.", "DURATION")
+        str | None,
+        Argument(
+            "Also fail if the last complete point, or that of a regularly saved topic, is older, such as 2h.",
+            "DURATION",
+        ),
     ] = None,
 ) -> View:
     """Read all points with their records, and list the missing and damaged objects. No cluster is needed.

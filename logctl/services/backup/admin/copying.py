@@ -85,7 +85,8 @@ class RecordCopy:
         source = self._source
         for event in _reader(self._session, spans, _FETCH_BYTES).events():
             if isinstance(event, PositionMoved):
-                source.warnings.append(f"records were deleted before they were saved: {event.sentence}")
+                sentence = f"records were deleted before they were saved: {event.sentence}"
+                source.gaps.append((event.place, event.offset, sentence))
             elif isinstance(event, PartitionUnreadable):
                 if event.place[0] in source.topics:
                     source.give_up(event.place[0], event.error.with_hint())

@@ -106,6 +106,7 @@ class PointRun:
         self._refuse_failures()
         yield from copy.run(self._take_over(index["id"]))
         self._refuse_failures()
+        source.warn_of_gaps()
         if not self._deletion:
             source.add_parts(index, with_schemas=self._arguments["schemas"])
         extents = list(extents_of(source.topics.values()))
@@ -118,6 +119,7 @@ class PointRun:
             cluster_topics=source.names,
             parts=sorted(index.keys() - {"id", "topics"}),
             deletion=self._deletion,
+            unfinished=source.unfinished,
             records=sum(extent["records"] for extent in extents),
             size_bytes=total_bytes(extents),
             added_bytes=copy.added_bytes,
@@ -155,7 +157,7 @@ class PointRun:
             partition["history"], partition["end_offset"] = earlier["history"] if earlier else point_id, end
             if earlier and earlier["end_offset"] < start:
                 gap = f"offsets {earlier['end_offset']} to {start - 1} of {place[0]}:{place[1]}"
-                source.warnings.append(f"{gap} were deleted before they were saved")
+                source.gaps.append((place, start, f"{gap} were deleted before they were saved"))
             elif earlier and place not in refetched:
                 partition["extents"], start = earlier["extents"], earlier["end_offset"]
                 partition["last_crc"] = earlier["last_crc"] if start == end else -1

@@ -7,7 +7,7 @@ gets. When the undo is planned, its step is replaced with an ordinary restore of
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final, TypedDict
 
@@ -18,6 +18,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
+from logctl.admin.wording import listed
 from logctl.client.positions import ranges
 from logctl.common.errors import Cancelled, LogctlError, NotFound, OperationFailed
 from logctl.services.backup.admin.location import StoreLocation, StoreOptions, open_backups
@@ -109,6 +110,21 @@ def _not_saved(error: LogctlError) -> OperationFailed:
     return OperationFailed(f"the records cannot be saved, and are not deleted: {error.message}", _WITHOUT)
 
 
+def saved_hint(deletions: Sequence[SavedDeletion]) -> str:
+    """Return the commands that restore the points of a plan's deletions under other names."""
+    point_ids = {}
+    with suppress(LogctlError):
+        point_ids = {point["deletion"]: point["id"] for point in open_backups(deletions[0]["store"]).points().points}
+    commands = [
+        f"`logctl backup restore --topic {saved['name']} --point {point_ids[saved['label']]} --as NAME`"
+        for saved in deletions
+        if saved["label"] in point_ids
+    ]
+    if not commands:
+        return "look for a point with `logctl backup list`, and run `logctl backup restore --point ID --as NAME`"
+    return f"restore the saved records into a new topic with {listed(commands)}"
+
+
 def with_restores(plan: Plan, session: Session) -> Plan:
     """Return the plan in which each undo of a deletion is the restore of the deletion's point."""
     from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
@@ -124,7 +140,7 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         if not points:
             message = f"the point from before the deletion of topic {name} was pruned from {store.url}, or is damaged"
             raise NotFound(message, f"look for other points with `logctl backup list --topic {name}`")
-        planner = TopicPlanner(session, store, source_of(points, name, None), TopicOptions())
+        planner = TopicPlanner(session, store, source_of(points, name, None, store.index), TopicOptions())
         restore = planner.plan(step.arguments["store"])
         steps += restore.steps
         changes |= {change.resource: change for change in restore.changes}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple, TypedDict
 
@@ -68,7 +68,7 @@ class PruneRequest(NamedTuple):
             plan._replace(
                 changes=(Change(_RESOURCE, None, {BY_STEP: True}),),
                 steps=(Step("backup-store.prune", sentence, arguments, Risk.DESTRUCTIVE),),
-                warnings=(f"the last backup of these topics is removed: {listed(lost, 20)}",) if lost else (),
+                warnings=tuple(_loss_warnings(points, removed, lost)),
             )
         )
 
@@ -82,6 +82,21 @@ def _require_objects(store: BackupStore, point_ids: Iterable[str]) -> None:
 def _last_copies(points: Sequence[Point], removed: Collection[str]) -> list[str]:
     kept = {topic for point in points if point["id"] not in removed for topic in point["topics"].items()}
     return sorted({topic[0] for point in points for topic in point["topics"].items() if topic not in kept})
+
+
+def _loss_warnings(points: Sequence[Point], removed: Collection[str], lost: Sequence[str]) -> Iterator[str]:
+    newest = {
+        name: topic_id
+        for point in points
+        for name, topic_id in point["topics"].items()
+        if name not in point["unfinished"]
+    }
+    kept = {topic for point in points if point["id"] not in removed for topic in point["topics"].items()}
+    earlier = [name for name in lost if (name, newest.get(name)) in kept]
+    if latest := [name for name in lost if name not in earlier]:
+        yield f"the last backup of these topics is removed: {listed(latest, 20)}"
+    if earlier:
+        yield f"these topics stay saved, but deleted topics of the same names lose their backups: {listed(earlier, 20)}"
 
 
 def _keys_of(store: BackupStore, point_id: str) -> set[str]:

@@ -8,11 +8,12 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.tier.store_contents import in_parallel
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.patterns import matching, refuse_regexes
 from logctl.services.backup.admin.listing import FAULTS, POINTS, BackupFault, ListedPoint
 from logctl.services.backup.model.points import Point, extents_of, point_time_ms
+from logctl.services.backup.model.selection import indispensable, overdue_topics
 from logctl.services.backup.model.store import BackupDamaged, BackupStore
 
 
@@ -80,6 +81,9 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None)
     if not points or (max_age_ms is not None and (last is None or last["age_ms"] > max_age_ms)):
         problem = f"the last complete point is {duration_text(last['age_ms'])} old" if last else "no complete point"
         faults.append(BackupFault(name=store.url, problem=problem, points=[]))
+    elif max_age_ms is not None and (overdue := overdue_topics(points, now_ms() - max_age_ms)):
+        problem = f"the last point of these topics is older than --max-age: {listed(overdue, 20)}"
+        faults.append(BackupFault(name=store.url, problem=problem, points=[]))
     for sentence in store.lost_point_warnings():
         session.front_end.warn(sentence)
     last_ms = last["time_ms"] if last else None
@@ -91,5 +95,15 @@ def verify_store(session: Session, store: BackupStore, max_age_ms: float | None)
         plain=None
         if faults
         else f"verified {counted(len(points), 'point')} with {size_text(checker.read_bytes)} of records",
-        footnotes=["`logctl backup create --full` makes a point that needs no damaged object"] if by_key else [],
+        footnotes=[_damage_advice(points, faults)] if by_key else [],
     )
+
+
+def _damage_advice(points: Sequence[Point], faults: Sequence[BackupFault]) -> str:
+    damaged = {point_id for fault in faults for point_id in fault["points"]}
+    pruning = (
+        "remove the listed points with `logctl backup prune --point ID` when you no longer need their other records"
+    )
+    if not points or max(damaged) > points[-1]["id"] or damaged & indispensable(points):
+        return f"make a sound point with `logctl backup create --full`; then {pruning}"
+    return f"the existing topics' last points are sound; {pruning}"

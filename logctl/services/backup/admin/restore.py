@@ -62,7 +62,8 @@ class RestoreRequest(NamedTuple):
         store = open_backups(location)
         warnings = store.lost_point_warnings()
         points = self._points(store, warnings)
-        sources = [source_of(points, name, until_ms, self.point) for name in self._names(points, until_ms, warnings)]
+        names = self._names(points, until_ms, warnings)
+        sources = [source_of(points, name, until_ms, store.index, self.point) for name in names]
         if until_ms is not None:
             session.front_end.note(time_reading(until_ms))
         plans = []
@@ -175,7 +176,8 @@ def _source_warnings(points: Sequence[Point], source: TopicSource) -> Iterator[s
         yield f"records after point {source['base']} are in no backup of its topics, so the restore ends there"
     if not source["base"]:
         yield f"point {source['following']} is later than --until, and lacks what was compacted or deleted in between"
-    last_points = {point["topics"][name]: point["id"] for point in points if name in point["topics"]}
-    for topic_id, point_id in last_points.items():
+    last_points = {point["topics"][name]: point for point in points if name in point["topics"]}
+    for topic_id, point in last_points.items():
         if topic_id != used[0]["topics"][name]:
-            yield f"the store also has another topic that was named {name}; restore that topic with --point {point_id}"
+            other = "an unfinished restore of topic" if name in point["unfinished"] else "another topic that was named"
+            yield f"the store also has {other} {name}; restore that topic with --point {point['id']}"

@@ -46,6 +46,7 @@ from logctl.common.private_folders import make_private_folder
 from logctl.services.backup.admin.copying import keep_going
 from logctl.services.backup.admin.location import StoreLocation, open_backups
 from logctl.services.backup.admin.restore_records import PartitionRecords
+from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupDamaged
@@ -123,7 +124,7 @@ def refuse_damage(damage: BackupDamaged) -> NoReturn:
 
 def is_unfinished(topic: Topic) -> bool:
     """Return whether the topic has the settings of a running restore."""
-    return KEPT_SETTINGS.items() <= (topic.configs or {}).items() and "finished" not in RestoreNote(topic).fields
+    return has_interim_settings(topic.configs or {}) and "finished" not in RestoreNote(topic).fields
 
 
 def name_taken(name: str) -> Declined:
@@ -179,7 +180,8 @@ class _TopicRestore:
         for message in self._skipped:
             yield Remains(warning("backup-damaged", f"topic {self._name} lacks records: {message}"), fails=True)
         if not self._skipped:
-            RestoreNote(topic).save(finished=source, groups=arguments["groups"])
+            ends = [partition.count for partition in partitions]
+            RestoreNote(topic).save(finished=source, groups=arguments["groups"], end_offsets=ends)
         records = counted(sum(partition.count for partition in partitions), "record")
         return f"restored {records} and the offsets of {counted(groups, 'group')} to topic {self._name}"
 

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic
+from logctl.admin.changes.state_check import agrees
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text, time_text
@@ -26,6 +27,8 @@ from logctl.client.admin.group_states import named_groups
 from logctl.client.admin.share_positions import group_obstacles
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import now_ms
+from logctl.client.positions import Range, ranges
+from logctl.common.errors import Declined
 from logctl.services.backup.admin.location import StoreLocation
 from logctl.services.backup.admin.restore_records import PartitionRecords
 from logctl.services.backup.admin.restore_run import (
@@ -39,6 +42,8 @@ from logctl.services.backup.admin.restore_run import (
     refuse_damage,
     refuse_members,
 )
+from logctl.services.backup.admin.unfinished import INTERIM_TIMESTAMP_LIMIT
+from logctl.services.backup.admin.until_warnings import until_warnings
 from logctl.services.backup.model.points import extents_of, total_bytes
 from logctl.services.backup.model.selection import TopicSource, select_topic
 from logctl.services.backup.model.store import BackupStore
@@ -67,13 +72,16 @@ class TopicPlanner:
         """Return the plan. Raises Declined if the name is taken or a group has members, and OperationFailed."""
         name, session, title = self._name, self._session, f"restore topic {self._name}"
         self._check_objects()
+        self._warnings += until_warnings(self._store, self._source, self._selected)
         existing = existing_topic(session, name)
         kinds = {group: saved["type"] for group, saved in self.saved["groups"].items() if self._options.with_groups}
         present = existing_groups(session, kinds)
         obstacles = group_obstacles(session.cluster, kinds, present, session.deadline)
         self._warnings += [f"group {group} is not restored: {reason}" for group, reason in obstacles.items()]
         groups = sorted(kinds.keys() - obstacles.keys())
-        if existing and RestoreNote(existing).has_finished(self._source, groups):
+        if existing and self._is_restored(existing, groups):
+            self._refuse_trimmed(existing)
+            self._refuse_other_settings(existing)
             return Plan(title, notes=(f"topic {name} was already restored, and is left as it is",))
         if existing:
             self._check_existing(existing)
@@ -104,6 +112,36 @@ class TopicPlanner:
                 refuse_damage(damage)
             self._warnings.append(f"skipped: {damage.message}")
 
+    def _is_restored(self, topic: Topic, groups: list[str]) -> bool:
+        """Return whether this restore has finished. The newest point may by now be a backup of its unchanged result."""
+        note = RestoreNote(topic)
+        if topic.id_text == self.saved["id"] and self._source["until_ms"] is None:
+            ends = [partition["end_offset"] for partition in self.saved["partitions"]]
+            return note.fields.get("end_offsets") == ends == [end for _, end in self._ranges(topic)]
+        return note.has_finished(self._source, groups)
+
+    def _ranges(self, topic: Topic) -> list[Range]:
+        places = sorted((topic.name, partition.number) for partition in topic.partitions)
+        held = ranges(self._session.cluster, places, False, self._session.deadline)
+        return [held[place] for place in places]
+
+    def _refuse_trimmed(self, topic: Topic) -> None:
+        if any(first for first, _ in self._ranges(topic)):
+            raise Declined(
+                f"topic {topic.name} was restored before, but records have since been trimmed or have expired",
+                name_taken(topic.name).hint,
+            )
+
+    def _refuse_other_settings(self, topic: Topic) -> None:
+        """Refuse the options that a finished topic does not meet, because a restore leaves its settings alone."""
+        if self._options.replication_factor not in (None, topic.replication_factor):
+            raise name_taken(topic.name)
+        if not agrees(topic.configs, {name: value or None for name, value in self._options.configs.items()}, {}):
+            raise Declined(
+                f"topic {topic.name} already exists with other settings than --config gives",
+                f"change them with `logctl config set --topic {topic.name}`, or restore with --as NAME",
+            )
+
     def _check_existing(self, topic: Topic) -> None:
         """Refuse a topic that plainly has other records. The step compares all records."""
         cluster, deadline = self._session.cluster, self._session.deadline
@@ -120,6 +158,7 @@ class TopicPlanner:
             elif end or (first and not is_open):
                 raise name_taken(topic.name)
         if not is_open:
+            self._refuse_other_settings(topic)
             self._warnings.append(
                 f"topic {topic.name} exists: it keeps its settings, and its records are only compared"
             )
@@ -131,7 +170,7 @@ class TopicPlanner:
                 name: value for name, value in (existing.configs or {}).items() if name.startswith("message.timestamp.")
             }
         else:
-            times = dict(timestamp_settings(self._session, self._name))
+            times = dict.fromkeys(timestamp_settings(self._session, self._name), INTERIM_TIMESTAMP_LIMIT)
         # A batch that is encoded again may be compressed less well than by its producer.
         largest_bytes = 2 * max((extent["largest_batch_bytes"] for extent in self._extents), default=0)
         return {**times, **KEPT_SETTINGS, **batch_settings(largest_bytes)}

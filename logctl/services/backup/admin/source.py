@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.admin.access.acl_rules import Filter
@@ -23,7 +23,9 @@ from logctl.client.link import NotOffered
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches
+from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
+from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.services.registry.plugin import REGISTRY
 from logctl.wire.primitives import uuid_text
 
@@ -41,6 +43,9 @@ class BackupSource:
         self.warnings: list[str] = []
         self.left_out: list[str] = []
         self.lacks_groups = False
+        self.unfinished: list[str] = []
+        self.gaps: list[tuple[TopicPartition, int, str]] = []
+        """For records that were deleted unsaved: the partition, the offset after the records, and the warning."""
         self._deadline.renew()
         snapshot = observe(session, SnapshotRequest(None))
         self.cluster_id = snapshot.cluster_id or ""
@@ -65,6 +70,12 @@ class BackupSource:
             self.give_up(topic.name, "a partition has no leader")
             return
         values = settings.values
+        if has_interim_settings(values):
+            self.unfinished.append(topic.name)
+            self.warnings.append(
+                f"topic {topic.name} is an unfinished restore, so restores prefer its earlier points; "
+                "finish that restore, or set the topic's retention.ms to keep the topic as it is"
+            )
         self.topics[topic.name] = SavedTopic(
             id=topic.id_text,
             replication_factor=topic.replication_factor,
@@ -124,6 +135,14 @@ class BackupSource:
             if not held_back or patience.expired:
                 return stable, held_back
             backoff.pause(patience)
+
+    def warn_of_gaps(self) -> None:
+        """Add a warning for each gap, except where Kafka Streams has purged records that it had consumed."""
+        firsts, purged = {place: first for place, first, _ in self.gaps}, set()
+        self._deadline.renew()
+        with suppress(LogctlError):  # a gap of unknown cause is reported
+            purged = purged_partitions(self._cluster, firsts, self._deadline) if firsts else set()
+        self.warnings += [sentence for place, _, sentence in self.gaps if place not in purged]
 
     def add_parts(self, index: PointIndex, *, with_schemas: bool) -> None:
         """Add ACLs, quotas and schemas. Call this after `read_ranges`, so that each record's schema is included."""

@@ -62,7 +62,8 @@ class PointIndex(TypedDict):
 
 class Point(TypedDict):
     """The summary of a run. `topics`: the id of each saved topic. `cluster_topics`: all names in the cluster. `parts`:
-    the optional fields of the index. `deletion`: the label of the deletion that the point was made for, or ''."""
+    the optional fields of the index. `deletion`: the label of the deletion that the point was made for, or ''.
+    `unfinished`: the saved topics that a restore had only partly written."""
 
     id: str
     cluster_id: str
@@ -70,6 +71,7 @@ class Point(TypedDict):
     cluster_topics: list[str]
     parts: list[str]
     deletion: str
+    unfinished: list[str]
     records: int
     size_bytes: int
     added_bytes: int

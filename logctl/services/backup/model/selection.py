@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypedDict
 
-from logctl.services.backup.model.points import Point, PointIndex, SavedTopic, extents_from, is_compacted, point_time_ms
+from logctl.services.backup.model.points import (
+    Point,
+    PointIndex,
+    SavedTopic,
+    extents_from,
+    extents_of,
+    is_compacted,
+    point_time_ms,
+)
 
 
 class TopicSource(TypedDict):
@@ -33,12 +42,31 @@ def around(points: Sequence[Point], until_ms: int | None) -> tuple[Point | None,
     return points[count - 1] if count else None, points[count] if count < len(points) else None
 
 
-def source_of(points: Sequence[Point], topic: str, until_ms: int | None, named: str | None = None) -> TopicSource:
-    """Return the source of a topic that is in at least one of a cluster's points. If the topic was created again
-    between two points, the earlier topic is taken unless the operator has `named` the later point."""
-    base, following = around([point for point in points if topic in point["topics"]], until_ms)
-    if base and following and base["topics"][topic] != following["topics"][topic]:
-        base, following = (None, following) if following["id"] == named else (base, None)
+def source_of(
+    points: Sequence[Point],
+    topic: str,
+    until_ms: int | None,
+    index_of: Callable[[str], PointIndex],
+    named: str | None = None,
+) -> TopicSource:
+    """Return the source of a topic that is in at least one of a cluster's points.
+
+    An unfinished restore counts only if the operator has `named` its point, or no other point has the topic. If the
+    topic was created again between two points, the later topic is taken if its point is named, or if by `until_ms` the
+    earlier topic was deleted and the later topic had records.
+    """
+    holding = [point for point in points if topic in point["topics"]]
+    whole = [point for point in holding if topic not in point["unfinished"] or point["id"] == named]
+    base, following = around(whole or holding, until_ms)
+    if until_ms is not None and base and following and base["topics"][topic] != following["topics"][topic]:
+        between = (point for point in points if point["id"] > base["id"] and point_time_ms(point["id"]) <= until_ms)
+        was_deleted = bool(base["deletion"]) or any(
+            topic not in point["cluster_topics"] or topic in point["unfinished"] for point in between
+        )
+        was_replaced = was_deleted and any(
+            extent["oldest_ms"] <= until_ms for extent in extents_of([index_of(following["id"])["topics"][topic]])
+        )
+        base, following = (None, following) if was_replaced or following["id"] == named else (base, None)
     return TopicSource(
         topic=topic, base=base["id"] if base else "", following=following["id"] if following else "", until_ms=until_ms
     )
@@ -75,14 +103,32 @@ def existing_topics(points: Sequence[Point]) -> set[str]:
     return {name for point in (*regular[-1:], *points[-1:]) for name in point["cluster_topics"]}
 
 
+def overdue_topics(points: Sequence[Point], since_ms: float) -> list[str]:
+    """Return the existing topics of the newest point's cluster that were last saved before a time. A topic that only
+    a single run with --topic has saved is not expected to be saved again."""
+    regular = [point for point in points if not point["deletion"] and point["cluster_id"] == points[-1]["cluster_id"]]
+    runs = Counter(name for point in regular for name in point["topics"])
+    last_points = {name: point for point in regular for name in point["topics"]}
+    existing = existing_topics(regular)
+    of_all_topics = {point["id"] for point in regular if point["topics"].keys() >= set(point["cluster_topics"])}
+    return sorted(
+        name
+        for name, point in last_points.items()
+        if name in existing and point_time_ms(point["id"]) < since_ms
+        if runs[name] > 1 or point["id"] in of_all_topics
+    )
+
+
 def indispensable(points: Sequence[Point]) -> set[str]:
     """Return the points that no age removes. For each cluster, these are the newest complete point that has records,
-    and the newest point of each part and of each topic that still exists."""
+    and the newest point of each part and of each topic that still exists. An unfinished restore does not
+    replace the point that it needs."""
     clusters = {point["cluster_id"] for point in points}
     existing = {name: existing_topics([point for point in points if point["cluster_id"] == name]) for name in clusters}
     newest = {}
     for point in points:
-        roles = [f"topic {name}" for name in existing[point["cluster_id"]].intersection(point["topics"])]
+        names = existing[point["cluster_id"]].intersection(point["topics"])
+        roles = [f"topic {name}" for name in names] + [f"whole {name}" for name in names - set(point["unfinished"])]
         if point["records"] and not (point["failures"] or point["deletion"]):
             roles.append("complete")
         newest.update({(point["cluster_id"], role): point["id"] for role in (*roles, *point["parts"])})

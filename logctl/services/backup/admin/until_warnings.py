@@ -1,0 +1,52 @@
+"""Warns where the records' timestamps make `--until` select more or fewer records than the operator expects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Final
+
+from logctl.admin.listings.units import time_text
+from logctl.admin.restoring.batches import PlainBatch
+from logctl.common.errors import OperationFailed
+from logctl.services.backup.admin.restore_records import PartitionRecords
+from logctl.services.backup.admin.restore_run import refuse_damage
+from logctl.services.backup.model.points import SavedPartition, extents_from, extents_of, point_time_ms
+from logctl.services.backup.model.selection import SelectedTopic, TopicSource
+from logctl.services.backup.model.store import BackupStore
+
+_USUAL_DELAY_MS: Final = 5 * 60_000
+"""Retries, open transactions and clock skew explain a record that arrives this long after its timestamp."""
+
+
+def until_warnings(store: BackupStore, source: TopicSource, topic: SelectedTopic) -> Iterator[str]:
+    if topic.until_ms is None:
+        return
+    name, base = source["topic"], source["base"]
+    with suppress(OperationFailed):  # the restore itself reports a damaged object
+        if any(extents_of([topic.saved])) and not any(_batches(store, topic)):
+            yield f"the saved records of topic {name} begin later than --until, so the restored topic is empty"
+        if base and (time_ms := _added_time_before(store, topic, point_time_ms(base) - _USUAL_DELAY_MS)) is not None:
+            yield (
+                f"records that were written to topic {name} after point {base} have much older timestamps, such as "
+                f"{time_text(time_ms)}, so the restore may include records that were written after --until; "
+                f"--point {base} without --until leaves them out"
+            )
+
+
+def _added_time_before(store: BackupStore, topic: SelectedTopic, limit_ms: int) -> int | None:
+    """Return a timestamp before the limit among the batches that the later point adds, or None. The index alone does
+    not suffice, because an extent can also hold records of the earlier point, and records that are cut off."""
+    partitions: list[SavedPartition] = []
+    for number, partition in enumerate(topic.saved["partitions"]):
+        extents = extents_from(partition["extents"], topic.cut_from.get(number, 0))
+        while extents and extents[-1]["oldest_ms"] >= limit_ms:
+            extents.pop()
+        partitions.append({**partition, "extents": extents})
+    added = _batches(store, topic._replace(saved={**topic.saved, "partitions": partitions}))
+    return next((batch.header.max_timestamp for batch in added if 0 <= batch.header.max_timestamp < limit_ms), None)
+
+
+def _batches(store: BackupStore, topic: SelectedTopic) -> Iterator[PlainBatch]:
+    for number in range(len(topic.saved["partitions"])):
+        yield from PartitionRecords(store, topic, number, refuse_damage).batches()
