@@ -17,4 +17,15 @@ REASONS = {
 }
 
 BY_TIME = "the case interleaves its topics otherwise than their timestamps, by which ksqlDB too reads a backlog"
-BACKLOG_REASONS = {}
+_BY_COLUMN = (
+    "the case interleaves its topics otherwise than their TIMESTAMP columns, by which ksqlDB too reads a backlog"
+)
+_SAME_TIME = (
+    "both partners have the same time: ksqlDB writes a row with nulls for either side, and logctl only the pair"
+)
+BACKLOG_REASONS = {
+    "join-with-custom-timestamp#0": _BY_COLUMN,
+    "join-with-custom-timestamp#4": _BY_COLUMN,
+    "joins#138": _SAME_TIME,
+    "joins#148": _SAME_TIME,
+}
