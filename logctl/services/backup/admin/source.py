@@ -16,6 +16,7 @@ from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
 from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
+from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.admin.share_positions import read_share_positions, share_names
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff
@@ -25,7 +26,6 @@ from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches
 from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
-from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.services.registry.plugin import REGISTRY
 from logctl.wire.primitives import uuid_text
 

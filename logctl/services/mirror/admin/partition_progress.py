@@ -8,6 +8,7 @@ from typing import NamedTuple
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -18,7 +19,6 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, is_reversal, opposite_mirrors
 from logctl.services.mirror.model.instance_status import InstanceStatus
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
-from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
 from logctl.services.mirror.model.topic_records import stored_topics

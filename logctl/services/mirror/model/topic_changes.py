@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.client.admin.configs import TopicSettings, set_topic_configs, topic_settings
+from logctl.client.admin.repartitions import may_be_repartition
 from logctl.client.admin.topics import create_partitions, create_topics
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -15,7 +16,6 @@ from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.copy_settings import CopySettings, set_values
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import PartitionStop
-from logctl.services.mirror.model.repartitions import may_be_repartition
 from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, CANNOT_CREATE, PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_records import StoredTopic, topic_entry
 from logctl.services.mirror.model.topic_settings import (

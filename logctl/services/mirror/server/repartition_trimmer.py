@@ -7,13 +7,13 @@ from typing import Final
 
 from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.admin.partitions import delete_records
+from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic, list_offsets
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.group_rules import GroupTranslation
-from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.services.mirror.model.source_starts import SourceStarts
 from logctl.services.mirror.server.shared_control import SharedControl
 from logctl.wire.special_timestamps import EARLIEST

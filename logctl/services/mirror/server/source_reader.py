@@ -8,7 +8,7 @@ and the next response exist at the same time. A broker exceeds its share for one
 
 A loss stops its partition. Other errors are retried without a time limit, and shown in `away`. The position moves only
 over batches that were received: an empty response never counts as a gap. The exception is a repartition topic, whose
-purged records are passed over (model/repartitions.py).
+purged records are passed over (client/admin/repartitions.py).
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.client.admin.repartitions import read_readers
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.fetch_session import FetchOptions
 from logctl.client.fetcher import Fetched, PartitionFetcher
@@ -25,7 +26,6 @@ from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Metadata, leaderl
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop
-from logctl.services.mirror.model.repartitions import read_readers
 from logctl.services.mirror.server import source_stops
 from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.batches_rewriter import BatchRewriter

@@ -6,8 +6,8 @@ import random
 
 import pytest
 
+from logctl.client.admin.repartitions import RepartitionReaders, may_be_repartition
 from logctl.services.mirror.admin.streams_applications import is_stream_time
-from logctl.services.mirror.model.repartitions import RepartitionReaders, may_be_repartition
 
 OF_STREAMS = {"cleanup.policy": "delete", "retention.ms": "-1", "segment.bytes": "52428800"}
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
+from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster, refusal
@@ -23,7 +24,6 @@ from logctl.services.mirror.admin.verify.spans import CopyMaps, MappedCopy
 from logctl.services.mirror.admin.verify.tails import CopiedBack, ForeignRecords, first_record, tail_records
 from logctl.services.mirror.admin.verify.verdict import uncompared_reasons, worst
 from logctl.services.mirror.admin.verify.waiting import is_copying
-from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.wire import errors
 
 if TYPE_CHECKING:
