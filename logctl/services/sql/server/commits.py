@@ -118,6 +118,11 @@ class QueryCommitter:
     def is_renewal_due(self) -> bool:
         return self._renewal.expired
 
+    def renew(self, checkpoint: QueryCheckpoint) -> None:
+        """Commit all offsets of the committed checkpoint again."""
+        self._renewal = Deadline(0.0)
+        self.commit(checkpoint)
+
     def commit(
         self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = (), changelog: Sequence[NewRecord] = ()
     ) -> None:

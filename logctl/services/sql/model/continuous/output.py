@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression
@@ -64,6 +65,16 @@ class StepOutput:
             [failed_rows] = self._tables.row(f"DELETE FROM step_output WHERE NOT {has_time}")
             self.count -= failed_rows
             self._tables.failed_rows += failed_rows
+
+    def remove_mistimed(self, latest_ms: Callable[[int], int]) -> int:
+        if not self.count:
+            return 0
+        [highest_ms] = self._tables.row("SELECT max(_record_ms) FROM step_output")
+        if highest_ms <= (limit_ms := latest_ms(highest_ms)):
+            return 0
+        removed = int(self._tables.row(f"DELETE FROM step_output WHERE _record_ms > {limit_ms}")[0])
+        self.count -= removed
+        return removed
 
     def _time(self) -> str:
         if not self._sets_timestamps:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import duckdb
@@ -143,6 +143,10 @@ class QueryPipeline:
         time = EventTime.load(self._database)
         self._run_stages([False] * len(self._inputs), time, self._closing_times(time), reached_ms)
         self._output.count = 0
+
+    def remove_mistimed(self, latest_ms: Callable[[int], int]) -> int:
+        """Remove the last step's results that are later than `latest_ms` of their highest time. Return their number."""
+        return self._output.remove_mistimed(latest_ms)
 
     def records(self) -> list[NewRecord]:
         """The output of the last step, for the sink's topic."""
