@@ -10,13 +10,14 @@ up between polls.
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Mapping
+from collections import Counter, deque
+from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.consumer import partition_counts
 from logctl.client.deadline import Deadline
 from logctl.client.fetch_session import FetchCursor, FetchOptions
+from logctl.client.fetcher import Fetched
 from logctl.client.positions import TopicPartition
 from logctl.client.read_errors import OffsetsGone, UnreadableBatch
 from logctl.client.routing import Cluster
@@ -63,10 +64,15 @@ class ChunkReader(SpanReader):
         self.positions: dict[TopicPartition, int] = {}
         """The offset behind the records that were returned, and behind markers and aborted batches."""
         self.fetch_bytes = fetch_bytes
+        self.partition_bytes: int | None = None
+        """If set, a poll fetches and unpacks this much of a partition, and at most one batch more."""
         self._parts = {"with_keys": with_keys, "with_values": with_values, "with_headers": with_headers}
         self._parts["pads_json"] = pads_json
         self._queue: deque[_QueuedBatches] = deque()
         self._paused_topics: set[str] = set()
+        self._skipped: set[TopicPartition] = set()
+        self._unknown_ends: set[TopicPartition] = set()
+        """Not fetched since they were added or skipped."""
         self._unknown_topics: dict[str, None] = {}
         self._wait_s = 0.0
         self._stops: dict[TopicPartition, int | None] = {}
@@ -76,6 +82,7 @@ class ChunkReader(SpanReader):
         """Read these partitions too. Partitions that are being read already are left as they are."""
         new = {partition: span for partition, span in spans.items() if partition not in self.positions}
         super().add(new, epoch)
+        self._unknown_ends.update(new)
         for partition, (start, end) in new.items():
             self.positions[partition], self._stops[partition] = start, end
             if partition[0] in self._paused_topics:
@@ -87,14 +94,43 @@ class ChunkReader(SpanReader):
     def is_finished(self) -> bool:
         return all(end is not None and self.positions[partition] >= end for partition, end in self._stops.items())
 
+    @property
+    def backlog(self) -> set[TopicPartition]:
+        """The partitions that may have further committed records by now, without those of paused topics."""
+        return {key for key in self.positions if key[0] not in self._paused_topics and self._has_more(key)}
+
+    @property
+    def failing(self) -> Collection[TopicPartition]:
+        """The partitions that have no leader, or whose last fetch has failed."""
+        return self._failures.keys()
+
+    def _has_more(self, partition: TopicPartition) -> bool:
+        if (stop := self._stops[partition]) is not None:
+            return self.positions[partition] < stop
+        return partition in self._unknown_ends or self.positions[partition] < self.end_offsets.get(partition, 0)
+
     def pause(self, topic: str) -> None:
         """Return no records of the topic until `resume`."""
         self._paused_topics.add(topic)
-        self._paused.update(partition for partition in self._cursors if partition[0] == topic)
+        self._update_paused()
 
     def resume(self, topic: str) -> None:
         self._paused_topics.discard(topic)
-        self._paused = {partition for partition in self._paused if partition[0] != topic}
+        self._update_paused()
+
+    def skip(self, partitions: set[TopicPartition]) -> None:
+        """Return no records of these partitions until the next call. Their queued batches are copied, so that they do
+        not keep whole responses in memory."""
+        for queued in self._queue:
+            if queued.partition in partitions and queued.partition not in self._skipped:
+                for _ in range(len(queued.batches)):
+                    queued.batches.append(memoryview(bytes(queued.batches.popleft())))
+        self._skipped = partitions
+        self._unknown_ends |= partitions
+        self._update_paused()
+
+    def _update_paused(self) -> None:
+        self._paused = self._skipped | {partition for partition in self._cursors if partition[0] in self._paused_topics}
 
     def close(self) -> None:
         super().close()
@@ -129,6 +165,10 @@ class ChunkReader(SpanReader):
             self._wait_s = 0.0
             self._dispatch()
 
+    def _on_fetched(self, fetched: Fetched[FetchCursor]) -> float:
+        self._unknown_ends -= fetched.cursors.keys() - self._skipped
+        return super()._on_fetched(fetched)
+
     def _is_behind(self) -> bool:
         ends = self.end_offsets
         return any(cursor.offset < ends.get(key, 0) for key, cursor in self._cursors.items() if key not in self._paused)
@@ -139,7 +179,7 @@ class ChunkReader(SpanReader):
         following = sum(cursor.stop is None for cursor in cursors.values())
         return FetchOptions(
             max_bytes=max_bytes,
-            partition_bytes=max(least_bytes, max_bytes // max(1, following)),
+            partition_bytes=min(max(least_bytes, max_bytes // max(1, following)), self.partition_bytes or max_bytes),
             max_wait_ms=int(self._wait_s * 1000),
             committed=True,
             uses_session=following > 0 and len(self._cursors) > 1,
@@ -159,17 +199,22 @@ class ChunkReader(SpanReader):
         unpacked: dict[str, list[UnpackedBatch]] = {}
         reached: dict[TopicPartition, int] = {}
         left_bytes = max(_POLL_BYTES, self.fetch_bytes)
+        share_bytes = self.partition_bytes or left_bytes
+        taken_bytes: Counter[TopicPartition] = Counter()
+        unfinished: set[TopicPartition] = set()
         for queued in [queued for queued in self._queue if queued.partition not in self._paused]:
             partition = queued.partition
-            while queued.batches and left_bytes > 0:
+            while queued.batches and left_bytes > 0 and taken_bytes[partition] < share_bytes:
                 batch = self._unpacked(queued)
                 reached[partition] = min(batch.header.last_offset + 1, queued.until)
                 left_bytes -= len(batch.payload)
+                taken_bytes[partition] += len(batch.payload)
                 if batch.header.count:
                     unpacked.setdefault(partition[0], []).append(batch)
             if queued.batches:
-                break
-            reached[partition] = queued.until
+                unfinished.add(partition)
+            elif partition not in unfinished:
+                reached[partition] = queued.until
         self._queue = deque(
             queued for queued in self._queue if queued.batches or reached.get(queued.partition, -1) < queued.until
         )

@@ -42,6 +42,13 @@ class BinaryColumn(NamedTuple):
         is_copied = np.repeat(np.tile(np.array([False, True]), len(starts)), runs)
         return cls(bounds, data[: len(is_copied)][is_copied], lengths >= 0)
 
+    @classmethod
+    def joined(cls, columns: Sequence[BinaryColumn]) -> BinaryColumn:
+        """Return a copy of the rows of all columns."""
+        bounds = np.concatenate([np.zeros(1, np.int64), *(np.diff(column.bounds) for column in columns)]).cumsum()
+        data = np.concatenate([column.data[column.bounds[0] : column.bounds[-1]] for column in columns])
+        return cls(bounds, data, np.concatenate([column.is_present for column in columns]))
+
     def selected(self, is_kept: NDArray[np.bool_]) -> BinaryColumn:
         lengths = np.where(self.is_present, np.diff(self.bounds), -1)
         return self.gathered(self.data, self.bounds[:-1][is_kept], lengths[is_kept])
@@ -78,6 +85,32 @@ class RecordChunk(NamedTuple):
     @property
     def rows(self) -> int:
         return len(self.offsets)
+
+    @classmethod
+    def joined(cls, chunks: Sequence[RecordChunk]) -> RecordChunk:
+        """Return a copy of the rows of all chunks, which must have the same kinds of headers."""
+        partitions, offsets, timestamps_ms, keys, values, headers, id_headers = zip(*chunks, strict=True)
+        return cls(
+            np.concatenate(partitions),
+            np.concatenate(offsets),
+            np.concatenate(timestamps_ms),
+            BinaryColumn.joined(keys),
+            BinaryColumn.joined(values),
+            None if headers[0] is None else BinaryColumn.joined(headers),
+            None if id_headers[0] is None else BinaryColumn.joined(id_headers),
+        )
+
+    def sliced(self, first: int, end: int) -> RecordChunk:
+        """Return the rows from `first` up to `end`, exclusive, without copying their data."""
+        return RecordChunk(
+            self.partitions[first:end],
+            self.offsets[first:end],
+            self.timestamps_ms[first:end],
+            self.keys.sliced(first, end),
+            self.values.sliced(first, end),
+            None if self.headers is None else self.headers.sliced(first, end),
+            None if self.id_headers is None else self.id_headers.sliced(first, end),
+        )
 
     def selected(self, is_kept: NDArray[np.bool_]) -> RecordChunk:
         return RecordChunk(

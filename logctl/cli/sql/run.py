@@ -41,11 +41,12 @@ _SessionTimeout = Annotated[
     ),
 ]
 _IdleAfter = Annotated[
-    str,
+    str | None,
     typer.Option(
         "--idle-after",
         metavar="DURATION",
-        help="Time without new records, such as 30s, after which an idle partition no longer keeps time windows open.",
+        help="Time without new records, such as 30s, after which an idle partition no longer keeps time windows open. "
+        "Default: 3s, or 1h for a query whose results do not wait for windows to close.",
     ),
 ]
 
@@ -55,7 +56,7 @@ def run_command(
     call: ServiceCall,
     state_dir: _StateDir = None,
     memory: _Memory = "256MiB",
-    idle_after: _IdleAfter = "3s",
+    idle_after: _IdleAfter = None,
     session_timeout: _SessionTimeout = "10s",
 ) -> ServiceMain:
     """Run the cluster's continuous queries, and write their results exactly once.
@@ -82,7 +83,7 @@ def run_command(
     if state_dir == "":
         raise UsageError("--state-dir must name a folder")
     _refuse_masks(call)
-    idle_s = parse_timeout_s(idle_after)
+    idle_s = None if idle_after is None else parse_timeout_s(idle_after)
     folder = folders.state_home() / "sql" if state_dir is None else Path(state_dir).absolute()
     service_settings(REGISTRY, call.target, call.connection_settings)  # refuses an invalid URL
 

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 import time
-from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
+from copy import copy
 from functools import partial
 from typing import Final, NamedTuple
 
-import numpy as np
-
-from logctl.client.chunk_reader import FETCH_BYTES, ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster
-from logctl.services.sql.model.continuous.event_time import NO_TIME, SettledTime
+from logctl.services.sql.model.continuous.event_time import IDLE_AFTER_S, NO_TIME, SettledTime, default_idle_s
+from logctl.services.sql.model.continuous.ordered_reader import OrderedReader
 from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.record_order import TopicChunks
 from logctl.services.sql.model.continuous.replay import result_delay_ms
 from logctl.services.sql.model.continuous.table_precedence import PartitionOffsets, TablePrecedence
 from logctl.services.sql.model.definitions import QueryDefinition
@@ -23,7 +22,6 @@ from logctl.services.sql.server.chains import InputBarrier, QueryChains, WriterP
 from logctl.services.sql.server.checkpoint import QueryCheckpoint
 from logctl.services.sql.server.commits import TIMEOUT_S, input_partitions
 from logctl.services.sql.server.problems import QueryProblem
-from logctl.wire.record_chunk import RecordChunk
 from logctl.wire.special_timestamps import LATEST
 
 _POLL_S: Final = 0.25
@@ -32,26 +30,21 @@ _CHAIN_POLL_S: Final = 0.05
 _CHAIN_BUSY_S: Final = 0.5
 _BARRIER_INTERVAL_S: Final = 0.25
 _IDLE_CHECK_S: Final = 1.0
-_RECORD_OVERHEAD_BYTES: Final = 64
 SMALLEST_STEP_BYTES: Final = 256 << 10
-_FIRST_STEP_BYTES: Final = 2 << 20
-_STEP_RESULTS: Final = 100_000
-"""Results are Python objects, outside of the database's memory limit."""
-
-TopicChunks = dict[str, list[RecordChunk]]
 
 
 class StepLimits(NamedTuple):
-    """`step_bytes`: a step takes no further poll once it has this much. `idle_s`: how long a partition must stay at
-    its end before it no longer holds the watermark back. `interval_s`: the least time between steps without lag."""
+    """`step_bytes`: the size of a step's records. `idle_s`: how long a partition must stay at its end before it no
+    longer holds the watermark back, unless the query has its own wait; None for `default_idle_s`. `interval_s`: the
+    least time between steps without lag."""
 
     step_bytes: int = 24 << 20
-    idle_s: float = 3.0
+    idle_s: float | None = None
     interval_s: float = 0.1
 
 
 class StepInput(NamedTuple):
-    """See QueryPipeline.step."""
+    """See QueryPipeline.step and StepRecords."""
 
     chunks: TopicChunks
     offsets: dict[TopicPartition, int]
@@ -59,41 +52,12 @@ class StepInput(NamedTuple):
     watermark_limit_ms: int | None
     derived_offsets: dict[TopicPartition, int]
     preceding_offsets: PartitionOffsets
-
-
-def gather(reader: ChunkReader, step_bytes: int, wait_s: float = _POLL_S) -> TopicChunks:
-    """Polls while the partitions have more, so that a backlog is read in few, large steps."""
-    chunks: TopicChunks = {}
-    reader.fetch_bytes = min(step_bytes, FETCH_BYTES)
-    while polled := reader.poll(wait_s):
-        for topic, chunk in polled:
-            chunks.setdefault(topic, []).append(chunk)
-            step_bytes -= chunk.keys.data.size + chunk.values.data.size + chunk.rows * _RECORD_OVERHEAD_BYTES
-        if step_bytes <= 0 or not _is_behind(reader):
-            break
-    return chunks
-
-
-def next_step_bytes(step_bytes: int, results: int, limit_bytes: int) -> int:
-    """Joins and hopping windows may give many results for a record, so steps start small and follow the results."""
-    fitting_bytes = step_bytes * _STEP_RESULTS // max(results, 1)
-    return min(limit_bytes, 4 * step_bytes, max(fitting_bytes, SMALLEST_STEP_BYTES))
-
-
-def _is_behind(reader: ChunkReader) -> bool:
-    return any(reader.positions[partition] < end for partition, end in reader.end_offsets.items())
-
-
-def count_records(chunks: Mapping[str, Sequence[RecordChunk]]) -> Counter[TopicPartition]:
-    counts: Counter[TopicPartition] = Counter()
-    for topic, of_topic in chunks.items():
-        for chunk in of_topic:
-            counts.update({(topic, number): rows for number, rows in enumerate(np.bincount(chunk.partitions).tolist())})
-    return counts
+    records: int = 0
+    mistimed: int = 0
 
 
 class QueryInputs:
-    """Call `next_input`, take and commit the step if one is needed, and then call `finish`."""
+    """Call `next_input`, take and commit the step if one is needed, and then call `finish`; or call `take_back`."""
 
     def __init__(
         self,
@@ -104,6 +68,7 @@ class QueryInputs:
         limits: StepLimits,
         lifetime: Deadline,
         chains: QueryChains,
+        reader: OrderedReader,
     ) -> None:
         offsets = checkpoint.offsets
         self._plan = plan
@@ -116,54 +81,55 @@ class QueryInputs:
         self._timed = {relation.topic: relation for relation in plan.inputs if relation.topic not in self._tables}
         """The inputs that move the watermark."""
         self._derived_offsets = checkpoint.derived_offsets
-        spans = {partition: (offset, None) for partition, offset in offsets.items()}
-        self._reader = ChunkReader(cluster, spans, with_headers=plan.reads_headers, timeout_s=TIMEOUT_S)
-        self._step_bytes = min(_FIRST_STEP_BYTES, limits.step_bytes)
+        self._reader = reader
         self._offsets = dict(offsets)
         """Behind the records that were handed out."""
         self._moved_s = dict.fromkeys(offsets, time.monotonic())
         self._idle: frozenset[TopicPartition] = frozenset()
-        self._held: TopicChunks = {}
-        """Stream records that wait until the joined tables have been read to `_table_barrier`."""
         self._table_barrier: InputBarrier | None = None
+        """The fetched records of streams wait until the joined tables have been fetched up to this barrier."""
         self._barrier: InputBarrier | None = None
         """Over all inputs. When it has passed, the watermark may rise and the query's readers get its progress."""
         self._passed: InputBarrier | None = None
         self._precedence = TablePrecedence(plan, self._set_stream_barrier)
-        self._time = SettledTime(limits.idle_s)
+        self._time = SettledTime(IDLE_AFTER_S)
         self._read_s = time.monotonic()
         self._idle_limit_ms = self._writers_limit_ms = self._barrier_settled_ms = NO_TIME
         self._metadata_age = self._idle_check = self._barrier_interval = Deadline(0.0)
 
-    @property
-    def has_backlog(self) -> bool:
-        return bool(self._held) or _is_behind(self._reader)
-
-    def next_input(self) -> StepInput:
-        """Waits a moment for records. Raises as ChunkReader.poll and input_partitions."""
+    def next_input(self, state_rows: int) -> StepInput:
+        """Waits a moment for records. Raises as OrderedReader.fetch and input_partitions."""
         if self._metadata_age.expired:
             self._add_new_partitions()
         is_asked = time.monotonic() - self._chains.requested_s(self._query.id) < _CHAIN_BUSY_S
         is_waiting = (self._barrier or self._table_barrier) and self.obstacle() is None
-        chunks = gather(self._reader, self._step_bytes, _CHAIN_POLL_S if is_asked or is_waiting else _POLL_S)
+        has_timed = self._reader.fetch(_CHAIN_POLL_S if is_asked or is_waiting else _POLL_S)
         self._note_derived_topics()
-        offsets = dict(self._reader.positions)
-        if self._tables and not self._order_tables_first(chunks):
-            offsets |= {partition: at for partition, at in self._offsets.items() if partition[0] in self._timed}
+        if self._tables:
+            self._order_tables_first(has_stream_records=has_timed)
+        chunks, offsets, records, mistimed = self._reader.peek()
+        self._before = self._offsets, self._writers_limit_ms, copy(self._precedence)
+        self._time.delay_s = idle_s = self._idle_s(state_rows)
         self._read_s = now_s = time.monotonic()
         self._moved_s |= {partition: now_s for partition, at in offsets.items() if at != self._offsets[partition]}
         self._offsets = offsets
         uses_time = bool(self._plan.window or self._plan.joins or self._chains.reader_ids(self._query.id))
         has_writers = any(topic in self._timed for topic, _ in self._derived_offsets)
         if uses_time:
-            self._find_idle(now_s, has_records=bool(chunks))
+            self._find_idle(now_s, idle_s, has_records=bool(chunks))
             self._follow_barrier(now_s, has_writers=has_writers)
         limits_ms = [self._writers_limit_ms] if has_writers else []
         if any(topic in self._timed for topic, _ in self._idle):
             limits_ms.append(self._idle_limit_ms)
         limit_ms = min(limits_ms, default=None)
         preceding = self._precedence.advance(self._offsets)
-        return StepInput(chunks, dict(self._offsets), self._idle, limit_ms, dict(self._derived_offsets), preceding)
+        derived = dict(self._derived_offsets)
+        return StepInput(chunks, dict(offsets), self._idle, limit_ms, derived, preceding, records, mistimed)
+
+    def take_back(self) -> None:
+        """Undo `next_input` after a rollback. The barriers that its records have passed must be passed again."""
+        self._offsets, self._writers_limit_ms, self._precedence = self._before
+        self._barrier, self._passed = self._barrier or self._passed, None
 
     def finish(self, watermark_ms: int | None, highest_ms: int) -> None:
         """The input that was handed out is committed, and has led to this watermark and highest stream time."""
@@ -186,17 +152,19 @@ class QueryInputs:
         writers = (writer for barrier in barriers for writer in barrier.pending_writers())
         return next(filter(None, map(self._chains.obstacle, writers)), None)
 
-    def adapt(self, results: int) -> None:
-        """After a step. Only a step that has left a backlog was as large as it could be."""
-        if self.has_backlog or results > _STEP_RESULTS:
-            self._step_bytes = next_step_bytes(self._step_bytes, results, self._limits.step_bytes)
+    def _idle_s(self, state_rows: int) -> float:
+        if self._query.idle_wait_ms is not None:
+            return self._query.idle_wait_ms / 1000
+        if self._limits.idle_s is not None:
+            return self._limits.idle_s
+        return default_idle_s(self._plan, state_rows, has_readers=bool(self._chains.reader_ids(self._query.id)))
 
     def _add_new_partitions(self) -> None:
         for partition in input_partitions(self._cluster, self._query, self._deadline()):
             if partition not in self._offsets:
                 self._offsets[partition] = self._query.start_offset(*partition)
                 self._moved_s[partition] = time.monotonic()
-                self._reader.add({partition: (self._offsets[partition], None)})
+                self._reader.fetcher.add({partition: (self._offsets[partition], None)})
         self._metadata_age = Deadline(METADATA_MAX_AGE_S)
 
     def _note_derived_topics(self) -> None:
@@ -242,7 +210,7 @@ class QueryInputs:
             if any(topic in self._timed and topic not in reporting for topic, _ in self._derived_offsets):
                 limits_ms.append(self._barrier_settled_ms)
             self._writers_limit_ms = min(limits_ms, default=NO_TIME)
-            is_moving = now_s - max(self._moved_s.values()) < 2 * self._limits.idle_s
+            is_moving = now_s - max(self._moved_s.values()) < 2 * min(self._time.delay_s, IDLE_AFTER_S)
             self._barrier_interval = Deadline(_BARRIER_INTERVAL_S if is_moving else _IDLE_CHECK_S)
 
     def _limit_ms(self, writer: QueryDefinition, progress: WriterProgress) -> int:
@@ -251,27 +219,20 @@ class QueryInputs:
             return self._barrier_settled_ms
         return max(progress.watermark_ms, self._barrier_settled_ms if progress.is_idle else NO_TIME)
 
-    def _order_tables_first(self, chunks: TopicChunks) -> bool:
-        """Takes the streams' records out of `chunks`, or puts them back. Returns whether none is held back."""
-        if streams := chunks.keys() & self._timed.keys():
-            self._held = {topic: chunks.pop(topic) for topic in streams}
-            for topic in self._timed:
-                self._reader.pause(topic)
+    def _order_tables_first(self, *, has_stream_records: bool) -> None:
+        if has_stream_records:
             self._table_barrier = InputBarrier(self._chains, self._query.id, self._tables)
-        if self._table_barrier is not None and self._has_passed(self._table_barrier, self._reader.positions):
-            chunks |= self._held
-            self._held, self._table_barrier = {}, None
-            for topic in self._timed:
-                self._reader.resume(topic)
-        return not self._held
+        if self._table_barrier is not None and self._has_passed(self._table_barrier, self._reader.fetcher.positions):
+            self._table_barrier = None
+        self._reader.hold_streams(self._table_barrier is not None)
 
-    def _find_idle(self, now_s: float, *, has_records: bool) -> None:
+    def _find_idle(self, now_s: float, idle_s: float, *, has_records: bool) -> None:
         """The leaders must confirm the ends: silence may also be a cluster that is away, or an open transaction."""
         quiet = frozenset(
             partition
             for partition, moved_s in self._moved_s.items()
-            if now_s - moved_s >= self._limits.idle_s
-            and self._offsets[partition] >= self._reader.end_offsets.get(partition, 0)
+            if now_s - moved_s >= idle_s
+            and self._offsets[partition] >= self._reader.fetcher.end_offsets.get(partition, 0)
         )
         self._idle &= quiet
         is_limited = self._idle_limit_ms < self._time.highest_ms
@@ -279,7 +240,7 @@ class QueryInputs:
             ends = list_offsets(self._cluster, dict.fromkeys(quiet, LATEST), False, self._deadline())
             self._idle = frozenset(partition for partition in quiet if self._offsets[partition] >= ends[partition])
             self._idle_limit_ms = self._time.settled_ms(now_s)
-            self._idle_check = Deadline(min(_IDLE_CHECK_S, self._limits.idle_s))
+            self._idle_check = Deadline(min(_IDLE_CHECK_S, idle_s))
 
     def _deadline(self) -> Deadline:
         return Deadline(TIMEOUT_S, whole=self._lifetime)

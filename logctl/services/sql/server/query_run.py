@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 
 import duckdb
 
+from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
@@ -24,8 +25,10 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogWriter
 from logctl.services.sql.model.continuous.changelog_entries import StateMismatch, restore_state
 from logctl.services.sql.model.continuous.event_time import NO_TIME
+from logctl.services.sql.model.continuous.ordered_reader import OrderedReader
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
 from logctl.services.sql.model.continuous.replay import StateFingerprints, highest_stream_time_ms
+from logctl.services.sql.model.continuous.step_tables import StepTooLarge
 from logctl.services.sql.model.definitions import QueryDefinition, plan_of
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryState, QueryStatus
@@ -41,11 +44,12 @@ from logctl.services.sql.server.checkpoint import (
     shortened,
 )
 from logctl.services.sql.server.commits import TIMEOUT_S, QueryCommitter, input_partitions
-from logctl.services.sql.server.inputs import QueryInputs, StepInput, StepLimits, count_records
+from logctl.services.sql.server.inputs import QueryInputs, StepInput, StepLimits
 from logctl.services.sql.server.problems import QueryFailed, QueryProblem, StateLost
 from logctl.services.sql.server.rebuild import (
     QueryEngineParts,
     RebuildImpossible,
+    count_records,
     replay,
     replay_spans,
     with_replay_spans,
@@ -122,8 +126,13 @@ class QueryRun:
         found = self._find_state(memory_bytes, announce)
         self._continue(found, reported, announce)
         self._highest_ms = highest_stream_time_ms(found.store.database, self._plan)
+        spans = {partition: (offset, None) for partition, offset in self.checkpoint.offsets.items()}
+        fetcher = ChunkReader(self._cluster, spans, with_headers=self._plan.reads_headers, timeout_s=TIMEOUT_S)
+        self._reader = reader = OrderedReader(
+            fetcher, self._plan, found.store.database, self._schemas, self._limits.step_bytes
+        )
         self._inputs = QueryInputs(
-            self._cluster, self._query, self._plan, self.checkpoint, self._limits, self._lifetime, self._chains
+            self._cluster, self._query, self._plan, self.checkpoint, self._limits, self._lifetime, self._chains, reader
         )
         self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
 
@@ -234,7 +243,7 @@ class QueryRun:
         if self._fingerprints is None:
             self._pipeline.restore_watermark(checkpoint.watermark_ms)
         else:
-            parts = QueryEngineParts(self._plan, store.database, self._pipeline, self._fingerprints)
+            parts = QueryEngineParts(self._plan, store.database, self._pipeline, self._fingerprints, self._schemas)
             replay(self._cluster, parts, checkpoint, spans, self._limits.step_bytes, self._lifetime)
 
     # -- the changelog -----------------------------------------------------------------------------------------------
@@ -294,15 +303,16 @@ class QueryRun:
                 raise self._changelog.lost()
             if self.checkpoint.changelog is not None:
                 self._changelog.trim(self.checkpoint.changelog, repeats=True)
-        if not self._inputs.has_backlog:
+        if not self._reader.has_backlog:
             self._lifetime.pause(self._interval.left_s)
         position = self._next_position()
-        step = self._inputs.next_input()
+        step = self._inputs.next_input(self.state_rows)
         has_news = step.offsets != self.checkpoint.offsets or step.idle - self._idle or self._has_higher_limit(step)
         if has_news or step.preceding_offsets or (position and position.snapshot):
             self._interval = Deadline(self._limits.interval_s)
-            results_count = self._take_step(step, position)
-            self._inputs.adapt(results_count)
+            if not self._take_step(step, position):
+                self._inputs.take_back()
+                return
         elif self._committer.is_renewal_due:
             self._committer.check_sink(self.checkpoint)
             self._committer.commit(self.checkpoint)
@@ -322,22 +332,41 @@ class QueryRun:
             return False
         return min(limit_ms, self._highest_ms) > (NO_TIME if watermark_ms is None else watermark_ms)
 
-    def _take_step(self, step: StepInput, position: ChangelogPosition | None) -> int:
-        """Return the number of results."""
-        store, before, pipeline, entry = self._store, self.checkpoint, self._pipeline, None
+    def _take_step(self, step: StepInput, position: ChangelogPosition | None) -> bool:
+        """Return False if the step was rolled back, and must be taken with fewer records."""
+        store, pipeline = self._store, self._pipeline
         assert store is not None
         store.database.begin()
         self._writer.watch(position)
-        result = pipeline.step(
-            step.chunks,
-            step.offsets,
-            step.idle,
-            watermark_limit_ms=step.watermark_limit_ms,
-            derived_offsets=step.derived_offsets,
-            preceding_offsets=step.preceding_offsets,
-            merges_updates=self._query.is_merging(has_readers=self._chains.is_read(self._query.sink.topic)),
-        )
-        records = pipeline.records()
+        try:
+            result = pipeline.step(
+                step.chunks,
+                step.offsets,
+                step.idle,
+                watermark_limit_ms=step.watermark_limit_ms,
+                derived_offsets=step.derived_offsets,
+                preceding_offsets=step.preceding_offsets,
+                merges_updates=self._query.is_merging(has_readers=self._chains.is_read(self._query.sink.topic)),
+                can_shrink=step.records > 1,
+            )
+            records = pipeline.records()
+        except (StepTooLarge, duckdb.OutOfMemoryException) as error:
+            if step.records <= 1:
+                raise
+            store.database.rollback()
+            self.state_rows = pipeline.state_rows()
+            self._reader.size.shrink(step.records, error)
+            return False
+        if step.records:
+            self._reader.consume(len(records), result.load)
+        self._commit_step(step, position, result, records)
+        return True
+
+    def _commit_step(
+        self, step: StepInput, position: ChangelogPosition | None, result: StepResult, records: Sequence[NewRecord]
+    ) -> None:
+        store, before, pipeline, entry = self._store, self.checkpoint, self._pipeline, None
+        assert store is not None
         if position is not None:
             entry, position = self._writer.entry(position)
         checkpoint = QueryCheckpoint(
@@ -370,7 +399,6 @@ class QueryRun:
         self._commit(checkpoint, records, entry)
         self.checkpoint, self._highest_ms = checkpoint, result.highest_ms
         store.outbox.clear()
-        return len(records)
 
     def _commit(
         self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = (), entry: bytes | None = None

@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 from contextlib import closing
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import duckdb
+import numpy as np
 
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
@@ -18,12 +19,16 @@ from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled
 from logctl.services.sql.model.continuous.event_time import NO_TIME
+from logctl.services.sql.model.continuous.ordered_reader import OrderedReader
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.record_order import TopicChunks
 from logctl.services.sql.model.continuous.replay import StateFingerprints, affects_state
+from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint
 from logctl.services.sql.server.commits import TIMEOUT_S
-from logctl.services.sql.server.inputs import count_records, gather
+
+_POLL_S: Final = 0.25
 
 ReplaySpans = dict[TopicPartition, tuple[int, int]]
 
@@ -33,6 +38,7 @@ class QueryEngineParts(NamedTuple):
     database: duckdb.DuckDBPyConnection
     pipeline: QueryPipeline
     fingerprints: StateFingerprints
+    schemas: SqlSchemas
 
 
 class RebuildImpossible(ValueError):
@@ -42,6 +48,14 @@ class RebuildImpossible(ValueError):
 def replayed_topics(plan: QueryPlan, kind: str) -> set[str]:
     """The topics of the inputs of this kind that a rebuild needs."""
     return {relation.topic for relation in plan.inputs if relation.kind == kind and affects_state(plan, relation)}
+
+
+def count_records(chunks: TopicChunks) -> Counter[TopicPartition]:
+    counts: Counter[TopicPartition] = Counter()
+    for topic, of_topic in chunks.items():
+        for chunk in of_topic:
+            counts.update({(topic, number): rows for number, rows in enumerate(np.bincount(chunk.partitions).tolist())})
+    return counts
 
 
 def with_replay_spans(
@@ -88,28 +102,37 @@ def replay(
     lifetime: Deadline,
 ) -> None:
     """Fill an empty database. Raises RebuildImpossible if the state is not the checkpoint's, and Cancelled."""
-    plan, database, pipeline, fingerprints = parts
+    plan, database, pipeline, fingerprints, schemas = parts
     tables = plan.lookup_topics
     derived = checkpoint.derived_offsets
     # The stream times of derived topics may be far ahead of the watermark under which their records were read.
     is_held = any(topic not in tables for topic, _ in derived)
     limit_ms = NO_TIME if checkpoint.watermark_ms is None or is_held else checkpoint.watermark_ms
     counts: Counter[TopicPartition] = Counter()
-    with closing(ChunkReader(cluster, spans, with_headers=plan.reads_headers, timeout_s=TIMEOUT_S)) as reader:
+    with closing(ChunkReader(cluster, spans, with_headers=plan.reads_headers, timeout_s=TIMEOUT_S)) as fetcher:
+        reader = OrderedReader(fetcher, plan, database, schemas, step_bytes)
         unfinished = set(spans)
         while unfinished:
             if lifetime.cancelled:
                 raise Cancelled("the rebuild of the query's state was stopped")
-            for stream in {topic for topic, _ in spans} - tables:
-                (reader.pause if any(topic in tables for topic, _ in unfinished) else reader.resume)(stream)
-            chunks = gather(reader, step_bytes)
+            reader.hold_streams(any(topic in tables for topic, _ in unfinished))
+            reader.fetch(_POLL_S)
+            chunks, offsets, _, _ = reader.peek()
             counts += count_records(chunks)
-            unfinished = {partition for partition, (_, end) in spans.items() if reader.positions[partition] < end}
+            unfinished = {partition for partition, (_, end) in spans.items() if offsets[partition] < end}
             database.begin()
             idle = checkpoint.partitions.keys() - unfinished
-            pipeline.step(chunks, checkpoint.partitions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
+            result = pipeline.step(
+                chunks,
+                checkpoint.partitions,
+                idle,
+                watermark_limit_ms=limit_ms,
+                derived_offsets=derived,
+                merges_updates=True,
+            )
             fingerprints.add(pipeline.joined_rows)
             database.commit()
+            reader.consume(0, result.load)
     database.begin()
     pipeline.restore_watermark(checkpoint.watermark_ms)
     fingerprints.add(pipeline.joined_rows)

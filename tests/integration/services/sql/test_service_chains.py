@@ -17,7 +17,6 @@ from support.generators.sql_oracle import START_MS, OracleEvent
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
-from logctl.services.sql.admin import push
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
 from logctl.services.sql.model.status import QueryStatus
@@ -223,7 +222,7 @@ def test_a_burst_may_reach_idle_partitions_a_moment_apart(
 def test_a_push_query_accepts_the_order_in_which_queries_have_written(
     topics: SqlTopics, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(push, "IDLE_AFTER_S", 0.1)
+    monkeypatch.setattr("logctl.services.sql.model.continuous.event_time.IDLE_AFTER_S", 0.1)
     with ChainCase(topics, tmp_path, TWO_WRITERS) as case:
         case.send("S", range(40))
         for run in reversed(case.open_all()):

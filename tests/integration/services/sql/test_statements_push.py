@@ -108,7 +108,7 @@ def test_an_aggregate_of_a_table_counts_the_earlier_rows_without_showing_them(op
 
 
 def test_an_empty_partition_does_not_keep_a_window_open(operator, monkeypatch) -> None:
-    monkeypatch.setattr(push, "IDLE_AFTER_S", 0.1)
+    monkeypatch.setattr("logctl.services.sql.model.continuous.event_time.IDLE_AFTER_S", 0.1)
     operator.sql("INSERT INTO orders (ROWTIME, customer, amount) VALUES (1, 'a', 1), (2, 'a', 2), (61000, 'a', 4)")
     windows = "SELECT customer, SUM(amount) FROM orders WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY customer EMIT FINAL"
     with pushed(operator, windows, from_beginning=True) as answer:

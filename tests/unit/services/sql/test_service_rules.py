@@ -29,7 +29,6 @@ from logctl.services.sql.server.checkpoint import (
     recovery_for,
     shortened,
 )
-from logctl.services.sql.server.inputs import next_step_bytes
 from logctl.services.sql.server.state_folder import ResultOutbox
 from logctl.services.sql.server.tables import due_status
 from logctl.wire.records import NewRecord
@@ -112,13 +111,6 @@ def test_an_outbox_gives_its_records_back_or_none_at_all(tmp_path: Path) -> None
         for damaged in (whole[:position], whole[:position] + bytes([whole[position] ^ 1]) + whole[position + 1 :]):
             (tmp_path / "outbox").write_bytes(damaged)
             assert outbox.read(token) is None
-
-
-@pytest.mark.parametrize(
-    ("step_mib", "results", "next_mib"), [(2, 0, 8), (8, 1000, 24), (8, 50_000, 16), (8, 400_000, 2), (1, 10**8, 0.25)]
-)
-def test_the_size_of_a_step_follows_its_results(step_mib: int, results: int, next_mib: float) -> None:
-    assert next_step_bytes(step_mib << 20, results, 24 << 20) == next_mib * (1 << 20)
 
 
 def test_a_query_waits_neither_for_its_own_cycle_nor_for_flink() -> None:

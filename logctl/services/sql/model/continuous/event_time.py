@@ -10,9 +10,14 @@ from typing import Final
 
 import duckdb
 
+from logctl.services.sql.model.continuous.plan import QueryPlan
+
 # Precedes every ROWTIME.
 NO_TIME: Final = -1
 ALL_PARTITIONS: Final = -1
+IDLE_AFTER_S: Final = 3.0
+_LONG_IDLE_AFTER_S: Final = 3600.0
+_SMALL_STATE_ROWS: Final = 200_000
 
 ClosingTimes = dict[int, int]
 """The time up to which windows are closed: for each partition of the source, or for ALL_PARTITIONS."""
@@ -61,13 +66,21 @@ class EventTime:
         return min(active) if active else self.highest_ms(topics)
 
 
+def default_idle_s(plan: QueryPlan, state_rows: int, *, has_readers: bool = False) -> float:
+    """Return how long a silent partition holds the watermark back. Where the watermark only frees state, waiting delays
+    no result, and keeps the records of sources that arrive in turn."""
+    only_frees_state = plan.window is not None and not (plan.emit_final or plan.joins or has_readers)
+    waits_long = only_frees_state and not plan.has_partition_time and state_rows < _SMALL_STATE_ROWS
+    return _LONG_IDLE_AFTER_S if waits_long else IDLE_AFTER_S
+
+
 class SettledTime:
     """The highest stream time as it was `delay_s` ago. An idle input lets the watermark rise only this far, because the
     records of a burst reach the partitions a moment apart. The moments that are passed in must not fall."""
 
     def __init__(self, delay_s: float) -> None:
         self.highest_ms = self._settled_ms = NO_TIME
-        self._delay_s = delay_s
+        self.delay_s = delay_s
         self._rises: deque[tuple[float, int]] = deque()
 
     def note(self, now_s: float, highest_ms: int) -> None:
@@ -77,6 +90,6 @@ class SettledTime:
             self.settled_ms(now_s)
 
     def settled_ms(self, now_s: float) -> int:
-        while self._rises and now_s - self._rises[0][0] >= self._delay_s:
+        while self._rises and now_s - self._rises[0][0] >= self.delay_s:
             self._settled_ms = self._rises.popleft()[1]
         return self._settled_ms
