@@ -137,17 +137,18 @@ class ChunkReader(SpanReader):
         self._queue.clear()
 
     def poll(self, max_wait_s: float) -> list[tuple[str, RecordChunk]]:
-        """At most one chunk for each topic. Returns as soon as a position has moved, perhaps without records.
+        """At most one chunk for each topic. Returns as soon as a position has moved or a partition's end has become
+        known, perhaps without records.
 
         Raises OffsetsGone, and as `SpanReader.events`."""
         if self._unknown_topics:
             partition_counts(self._cluster, list(self._unknown_topics), Deadline(self._request_timeout_s))
             self._unknown_topics.clear()
-        wait = Deadline(max_wait_s)
+        wait, unknown_count = Deadline(max_wait_s), len(self._unknown_ends)
         while not self._has_queued() and not self.is_finished:
             self._wait_s = min(wait.left_s, MAX_WAIT_S)
             self._turn()
-            if wait.expired:
+            if wait.expired or len(self._unknown_ends) < unknown_count:
                 break
         return self._take_chunks()
 
@@ -180,7 +181,7 @@ class ChunkReader(SpanReader):
         return FetchOptions(
             max_bytes=max_bytes,
             partition_bytes=min(max(least_bytes, max_bytes // max(1, following)), self.partition_bytes or max_bytes),
-            max_wait_ms=int(self._wait_s * 1000),
+            max_wait_ms=int(self._wait_s * 1000) if self._unknown_ends.isdisjoint(cursors) else 0,
             committed=True,
             uses_session=following > 0 and len(self._cursors) > 1,
         )

@@ -92,7 +92,7 @@ class OrderedReader:
             self.fetcher.partition_bytes = share_bytes
             if not self._only_lookups:
                 self.fetcher.skip({key for key, size in ready.waiting_bytes.items() if size >= share_bytes})
-            if not (polled := self.fetcher.poll(wait_s)):
+            if not (polled := self.fetcher.poll(wait_s)) and backlog <= self._backlog():
                 return has_timed
             for topic, chunk in polled:
                 self._add(topic, self._masked(chunk))
