@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 _QUERY: Final = ("query",)
 _STATES: Final = tuple(state for state in get_args(QueryState) if state != "stopped")
-_SKIPPED: Final = {"late": "late", "unreadable": "unreadable", "failed": "failed_rows"}
+_SKIPPED: Final = {"late": "late", "unreadable": "unreadable", "failed": "failed_rows", "mistimed": "mistimed"}
 """The field of the status for each reason."""
 
 

@@ -21,7 +21,8 @@ from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.client.transaction_errors import TransactionAbortable
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogWriter
 from logctl.services.sql.model.continuous.changelog_entries import StateMismatch, restore_state
 from logctl.services.sql.model.continuous.event_time import NO_TIME
@@ -30,6 +31,7 @@ from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepRes
 from logctl.services.sql.model.continuous.replay import StateFingerprints, highest_stream_time_ms
 from logctl.services.sql.model.continuous.step_tables import StepTooLarge
 from logctl.services.sql.model.definitions import QueryDefinition, plan_of
+from logctl.services.sql.model.ksql.rules import QUERY_VERSION
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryState, QueryStatus
 from logctl.services.sql.server.chains import QueryChains
@@ -55,6 +57,7 @@ from logctl.services.sql.server.rebuild import (
     with_replay_spans,
 )
 from logctl.services.sql.server.state_folder import QueryStore
+from logctl.services.sql.server.time_limit import ResultTimeLimit
 from logctl.wire.records import NewRecord
 
 CHANGELOG_CHECK_S: Final = 30.0
@@ -105,6 +108,7 @@ class QueryRun:
         self._limits = limits
         self._lifetime = lifetime
         self._chains = chains
+        self._checks_result_times = False
         self._limit_ms: int | None = None
         self._store: QueryStore | None = None
         self._changelog = ChangelogTopic(cluster, query, lifetime)
@@ -124,12 +128,29 @@ class QueryRun:
     def open(self, memory_bytes: int, reported: QueryStatus, announce: Announce) -> None:
         """`reported`: the query's last status, perhaps from another instance."""
         found = self._find_state(memory_bytes, announce)
-        self._continue(found, reported, announce)
+        try:
+            self._continue(found, reported, announce)
+        except LogctlError as error:
+            if not self._can_repeat_step(found, error):
+                raise
+            announce(None, "the result topic has refused a time in the future; repeating the query's last step")
+            self._checks_result_times = True
+            self._continue(found._replace(outbox=None), reported, announce)
+        else:
+            self._checks_result_times = self._plan.sets_timestamps
+            # A wrong time can close windows without any result being refused.
+            has_windows = self._plan.window or any(join.right.kind == "STREAM" for join in self._plan.joins)
+            self._measure_time_limit(assumes_default=bool(has_windows) and self._query.version >= QUERY_VERSION)
         self._highest_ms = highest_stream_time_ms(found.store.database, self._plan)
         spans = {partition: (offset, None) for partition, offset in self.checkpoint.offsets.items()}
         fetcher = ChunkReader(self._cluster, spans, with_headers=self._plan.reads_headers, timeout_s=TIMEOUT_S)
         self._reader = reader = OrderedReader(
-            fetcher, self._plan, found.store.database, self._schemas, self._limits.step_bytes
+            fetcher,
+            self._plan,
+            found.store.database,
+            self._schemas,
+            self._limits.step_bytes,
+            latest_ms=self._latest_input_ms,
         )
         self._inputs = QueryInputs(
             self._cluster, self._query, self._plan, self.checkpoint, self._limits, self._lifetime, self._chains, reader
@@ -246,6 +267,38 @@ class QueryRun:
             parts = QueryEngineParts(self._plan, store.database, self._pipeline, self._fingerprints, self._schemas)
             replay(self._cluster, parts, checkpoint, spans, self._limits.step_bytes, self._lifetime)
 
+    # -- times in the future -----------------------------------------------------------------------------------------
+
+    def _measure_time_limit(self, *, assumes_default: bool) -> None:
+        self._time_limit = ResultTimeLimit(
+            self._cluster, self._query, lambda: self._committer.renew(self.checkpoint), assumes_default=assumes_default
+        )
+
+    def _latest_input_ms(self, highest_ms: int) -> int:
+        """Return the latest ROWTIME that is read. Any time is read if the results get another time, or if a rebuild
+        from the inputs must find the same records."""
+        if self._plan.sets_timestamps or self._fingerprints is not None:
+            return highest_ms
+        return self._time_limit.latest_ms(highest_ms)
+
+    def _can_repeat_step(self, found: _FoundState, error: LogctlError) -> bool:
+        """Return whether the outbox was refused for a time in the future, and the state before its step can be
+        restored. The step was then taken without the topic's present limit. Replaces the committer."""
+        cause = error.cause if isinstance(error, TransactionAbortable) else error
+        _, committed, _, outbox = found
+        if cause.kafka_name != "INVALID_TIMESTAMP" or committed is None or not outbox:
+            return False
+        if self._has_state and committed.totals.read and not (committed.changelog and committed.changelog.complete):
+            return False
+        self._committer = QueryCommitter(self._cluster, self._query, self._lifetime)
+        if self._committer.read_checkpoint(self._partitions) != committed:
+            return False
+        self.checkpoint = committed
+        self._committer.renew(committed)
+        self._measure_time_limit(assumes_default=True)
+        highest_ms = max(record.timestamp for record in outbox)
+        return highest_ms > self._time_limit.latest_ms(highest_ms)
+
     # -- the changelog -----------------------------------------------------------------------------------------------
 
     def _check_changelog(self, committed_step: int) -> bool:
@@ -315,7 +368,7 @@ class QueryRun:
                 return
         elif self._committer.is_renewal_due:
             self._committer.check_sink(self.checkpoint)
-            self._committer.commit(self.checkpoint)
+            self._committer.renew(self.checkpoint)
         self._idle, self._limit_ms = step.idle, step.watermark_limit_ms
         self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
         if self._count_age.expired:
@@ -349,6 +402,7 @@ class QueryRun:
                 merges_updates=self._query.is_merging(has_readers=self._chains.is_read(self._query.sink.topic)),
                 can_shrink=step.records > 1,
             )
+            refused = pipeline.remove_mistimed(self._time_limit.latest_ms) if self._checks_result_times else 0
             records = pipeline.records()
         except (StepTooLarge, duckdb.OutOfMemoryException) as error:
             if step.records <= 1:
@@ -359,11 +413,18 @@ class QueryRun:
             return False
         if step.records:
             self._reader.consume(len(records), result.load)
-        self._commit_step(step, position, result, records)
+        result = result._replace(records_read=result.records_read + step.mistimed)
+        totals = _added(self.checkpoint.totals, result, len(records), step.mistimed + refused)
+        self._commit_step(step, position, result, records, totals)
         return True
 
     def _commit_step(
-        self, step: StepInput, position: ChangelogPosition | None, result: StepResult, records: Sequence[NewRecord]
+        self,
+        step: StepInput,
+        position: ChangelogPosition | None,
+        result: StepResult,
+        records: Sequence[NewRecord],
+        totals: QueryTotals,
     ) -> None:
         store, before, pipeline, entry = self._store, self.checkpoint, self._pipeline, None
         assert store is not None
@@ -379,7 +440,7 @@ class QueryRun:
             before.token,
             before.step + 1,
             result.watermark_ms,
-            totals=_added(before.totals, result, records),
+            totals=totals,
             changelog=position,
             sink_partitions=before.sink_partitions,
         )
@@ -411,20 +472,20 @@ class QueryRun:
             self._changelog.trim(position)
 
 
-def _added(totals: QueryTotals, result: StepResult, records: Sequence[NewRecord]) -> QueryTotals:
+def _added(totals: QueryTotals, result: StepResult, written: int, mistimed: int) -> QueryTotals:
     first_unreadable = totals.first_unreadable
     if first_unreadable is None and (found := result.first_unreadable) is not None:
         where = f"partition {found.partition} of {found.topic}, offset {found.offset}"
         first_unreadable = f"{where}: {shortened(found.reason)}"
     return QueryTotals(
         totals.read + result.records_read,
-        totals.written + len(records),
+        totals.written + written,
         totals.late + result.late,
         totals.unreadable + result.unreadable,
         first_unreadable,
         totals.failed_rows + result.failed_rows,
         None if result.unmatched is None else (totals.unmatched or 0) + result.unmatched,
         totals.ungrouped + result.ungrouped,
-        totals.mistimed,
-        now_ms() if result.late or result.unreadable or result.failed_rows else totals.last_drop_ms,
+        totals.mistimed + mistimed,
+        now_ms() if result.late or result.unreadable or result.failed_rows or mistimed else totals.last_drop_ms,
     )

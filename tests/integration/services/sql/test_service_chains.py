@@ -18,6 +18,7 @@ from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
 from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.model.continuous import event_time
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
 from logctl.services.sql.model.status import QueryStatus
 from logctl.services.sql.server import inputs
@@ -61,9 +62,9 @@ class ChainCase(ExitStack):
         self.queries = [query for query in queries.values() if query.sink.topic[1:] == self.number]
         self.chains.define(queries)
 
-    def open(self, position: int, idle_s: float = 0.0) -> QueryRun:
+    def open(self, position: int, idle_s: float | None = 0.0, step_bytes: int = 1 << 20) -> QueryRun:
         """By default a partition is idle as soon as it is at its end."""
-        limits = StepLimits(idle_s=idle_s, interval_s=0)
+        limits = StepLimits(step_bytes, idle_s, interval_s=0)
         query, cluster = self.queries[position], self.enter_context(self.topics.cluster())
         run = QueryRun(cluster, query, None, self.folder / query.id, limits, Deadline(float("inf")), self.chains)
         self.enter_context(closing(run)).open(DEFAULT_MEMORY_BYTES, QueryStatus(query.id, "starting"), lambda *_: None)
@@ -206,7 +207,8 @@ def test_a_burst_may_reach_idle_partitions_a_moment_apart(
     monkeypatch.setattr(inputs, "time", clock)
     monkeypatch.setattr(inputs, "_IDLE_CHECK_S", 0.0)
     with ChainCase(topics, tmp_path, WINDOWS.format("S#")) as case:
-        windows = case.open(0, idle_s=3.0)
+        case.queries[0] = case.queries[0]._replace(idle_wait_ms=3000)
+        windows = case.open(0)
         clock.now_s = 10.0
         windows.advance()
         case.send("S", range(0, 21, 2))
@@ -219,10 +221,48 @@ def test_a_burst_may_reach_idle_partitions_a_moment_apart(
         assert case.results() == [10, 10]
 
 
+def test_windows_that_delay_no_result_wait_long_while_their_state_is_small(topics, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(event_time, "IDLE_AFTER_S", 0.0)
+    monkeypatch.setattr(inputs, "_IDLE_CHECK_S", 0.0)
+    script = WINDOWS.format("S#").replace(" id", " v").replace("FINAL", "CHANGES")
+    with ChainCase(topics, tmp_path, script) as case:
+        run = case.open(0, idle_s=None)
+        case.send("S", [0, 40])
+        read(run, 2)
+        case.send("S", [1])
+        finish([run], 3, ms(1))
+        monkeypatch.setattr(event_time, "_SMALL_STATE_ROWS", 3)
+        finish([run], 3, ms(40))
+
+
+def test_a_backlog_is_read_by_time_across_partitions_fetches_and_restarts(topics: SqlTopics, tmp_path: Path) -> None:
+    script = "CREATE TABLE R# AS SELECT id, LATEST_BY_OFFSET(v) AS n FROM S# GROUP BY id;"
+    with ChainCase(topics, tmp_path, script) as case:
+        for first in range(0, 120, 40):
+            case.send("S", range(first, first + 40))
+        for count in (1, 120):
+            read(run := case.open(0, step_bytes=1000), count)
+            run.close()
+        assert case.results() == list(range(120))
+
+
+def test_a_step_that_is_too_large_is_taken_again_with_fewer_records(topics, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("logctl.services.sql.model.continuous.step_tables.MAX_STEP_ROWS", 100)
+    select = "SELECT id, COUNT(*) AS n FROM S# WINDOW HOPPING (SIZE 10 SECONDS, ADVANCE BY 1 SECONDS) GROUP BY id"
+    with ChainCase(topics, tmp_path, f"CREATE TABLE R# AS {select};") as case:
+        case.send("S", [0] * 20)
+        read(run := case.open(0), 20)
+        assert run.checkpoint.step >= 3
+        assert sorted(case.results()) == (expected := sorted([*range(1, 21)] * 10))
+        push = f"SET 'auto.offset.reset' = 'earliest'; {select} EMIT CHANGES LIMIT 200;".replace("#", case.number)
+        lines = topics.logctl("sql", push, "-o", "json").out.splitlines()
+        assert [json.loads(line)["N"] for line in lines[-200:]] == expected
+
+
 def test_a_push_query_accepts_the_order_in_which_queries_have_written(
     topics: SqlTopics, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("logctl.services.sql.model.continuous.event_time.IDLE_AFTER_S", 0.1)
+    monkeypatch.setattr(event_time, "IDLE_AFTER_S", 0.1)
     with ChainCase(topics, tmp_path, TWO_WRITERS) as case:
         case.send("S", range(40))
         for run in reversed(case.open_all()):

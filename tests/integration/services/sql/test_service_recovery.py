@@ -23,11 +23,12 @@ from logctl.client.positions import ranges
 from logctl.client.service_topics import recognise_topics
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
 from logctl.client.transactions import TransactionalProducer
-from logctl.common.errors import LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.sql.model.continuous import changelog
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
 from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus
+from logctl.services.sql.server import time_limit
 from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.changelog_topic import ChangelogTopic
 from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint, new_token
@@ -49,6 +50,7 @@ WINDOWS = (
 COPY = "STREAM {sink} AS SELECT * FROM {s}"
 BY_VALUE = "TABLE {sink} AS SELECT v, COUNT(*) AS n FROM {t} GROUP BY v"
 JOINED_COUNT = "TABLE {sink} AS SELECT t.v AS v, COUNT(*) AS n FROM {s} s JOIN {t} t ON s.id = t.id GROUP BY t.v"
+ALLOWS_A_DAY = "message.timestamp.after.max.ms=86400000"
 _numbers = itertools.count()
 
 
@@ -250,7 +252,7 @@ def test_a_damaged_database_is_restored_although_the_input_has_expired(case_of) 
     assert (topic := case.query.changelog_topic) in case.messages[1]
     with case.topics.cluster() as cluster:
         assert recognise_topics(cluster, [topic], Deadline(PATIENCE_S))[topic].is_certain  # so no mirror copies it
-    assert case.results() == [("a", 2), ("a", 3)]
+    assert case.results() == [("a", 1), ("a", 2), ("a", 3)]
 
 
 def test_a_takeover_keeps_the_open_windows_and_the_event_time(case_of) -> None:
@@ -526,6 +528,56 @@ def test_a_refused_timestamp_names_the_setting_and_the_way_on(case_of) -> None:
     assert "message.timestamp.before.max.ms" in problem.text
     assert "line 1" not in problem.text
     assert f"logctl sql query restart {case.query.id} --from latest" in problem.advice
+
+
+def send_with_a_future_time(case: QueryCase, topic: str) -> None:
+    """Send three records, of which the second is two hours ahead."""
+    case.topics.logctl("topic", "alter", topic, "--config", ALLOWS_A_DAY)
+    times_ms = START_MS, now_ms() + 7_200_000, START_MS
+    case.topics.produce(OracleEvent(topic, 0, time_ms, "a", {"v": str(time_ms)}) for time_ms in times_ms)
+
+
+@pytest.mark.parametrize(
+    "statement", [WINDOWS, "STREAM {sink} WITH (TIMESTAMP='t') AS SELECT id, CAST(v AS BIGINT) AS t FROM {s}"]
+)
+def test_a_time_in_the_future_is_left_out_unless_the_result_topic_allows_it(case_of, statement: str) -> None:
+    case = case_of(statement)
+    with case.run() as run:
+        send_with_a_future_time(case, case.s)
+        case.read(run, 3)
+        totals = run.checkpoint.totals
+        assert (totals.mistimed, totals.late, totals.written, bool(totals.last_drop_ms)) == (1, 0, 2, True)
+        case.topics.logctl("topic", "alter", case.sink, "--config", ALLOWS_A_DAY)
+        send_with_a_future_time(case, case.s)
+        case.read(run, 6)
+        assert run.checkpoint.totals.mistimed == 1
+
+
+def test_a_joined_table_may_have_times_in_the_future(case_of) -> None:
+    case = case_of(JOINED_COUNT)
+    send_with_a_future_time(case, case.t)
+    with case.run() as run:
+        case.read(run, 3)
+        assert run.checkpoint.totals.mistimed == 0
+
+
+def test_a_step_is_repeated_when_a_topic_with_an_unknown_limit_refuses_its_time(case_of, monkeypatch) -> None:
+    case, describe = case_of(COUNT), time_limit.describe_settings
+
+    def describe_others(cluster, entity, *arguments):
+        if entity.name == case.sink:
+            raise AccessDenied("no describe-configs")
+        return describe(cluster, entity, *arguments)
+
+    monkeypatch.setattr(time_limit, "describe_settings", describe_others)
+    case.send(case.s, "a")
+    case.run_until(1)
+    send_with_a_future_time(case, case.s)
+    assert not case.problem().is_final
+    with case.run() as run:
+        case.read(run, 4)
+        assert run.checkpoint.totals.mistimed == 1
+    assert case.results() == [("a", 1), ("a", 2), ("a", 3)]
 
 
 @pytest.mark.parametrize("role", ["input", "result"])
