@@ -53,6 +53,37 @@ def avro_to_json(root: AvroType, codec: Codec) -> Callable[[bytes], str]:
     return by_codec
 
 
+def default_document(avro: AvroType, default: Any) -> Any:
+    """Return a field's default as the document that `avro_to_json` would write; None if it is missing or invalid."""
+    try:
+        return _default(avro, default)
+    except (ValueError, OverflowError, RecursionError, _NotCompilable):
+        return None
+
+
+def _default(avro: AvroType, value: Any) -> Any:
+    match avro.kind, value:
+        case "union", _:
+            for branch in avro.members:
+                with suppress(ValueError):
+                    return _default(branch, value)
+        case "record", dict():
+            return {field.name: _default(field.type, value.get(field.name, field.default)) for field in avro.fields}
+        case "map", dict():
+            return {key: _default(avro.members[0], item) for key, item in value.items()}
+        case "array", list():
+            return [_default(avro.members[0], item) for item in value]
+        case "bytes" | "fixed", str():
+            return json.loads(_bytes_text(avro)(value.encode("latin-1")))
+        case "int" | "long", int():
+            return json.loads(_time_text(avro)(value)) if avro_logical_type(avro) else value
+        case "float" | "double", int() | float() | Decimal() | str():
+            return number if math.isfinite(number := float(value)) else json.loads(_not_finite(number))
+        case ("null", None) | ("boolean", bool()) | ("string" | "enum", str()):
+            return value
+    raise ValueError("the default does not fit its type")
+
+
 class _Compiler:
     """Each method adds the statements that read a value at `data[at]`, and returns the variable with its JSON text.
     Names and symbols of the schema are constants of the function, never part of its source."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import hashlib
 import os
 from collections.abc import Callable, Generator, Iterator, Mapping
@@ -160,6 +161,12 @@ class AdhocReads:
                 self.notices[f"topic {topic}: the schema file {file} is not used, because it fits only {share}"] = None
         return tuple(part for part, results in fits.items() if 2 * sum(results) >= len(results) > 0)
 
+    def for_comparison(self) -> AdhocReads:
+        """Return reads with the same end offsets that are not strict, and whose notices are kept apart."""
+        reads = copy.copy(self)
+        reads.options, reads.notices = self.options._replace(strict=False), {}
+        return reads
+
     def turn(self) -> None:
         """Report progress. Raises Cancelled."""
         if self._session.deadline.cancelled or (self.options.cancelled and self.options.cancelled.is_set()):
@@ -246,7 +253,7 @@ class AdhocReads:
                 if self._masked is None:
                     yield MaskedChunk(chunk, key_ids)
                 else:
-                    masked, schemas = self._masked.mask(chunk)
+                    masked, schemas = self._masked.mask(chunk, next(iter(spans))[0])
                     yield MaskedChunk(masked, None if key_ids is None else self._hidden(key_ids), schemas)
 
     def _compare_file(self, topic: str, chunk: RecordChunk, part: str, parts: RecordParts) -> None:

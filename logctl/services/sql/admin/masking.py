@@ -75,7 +75,7 @@ class ChunkMasker:
         self._parts = {field.part for field in fields}
         self.whole_parts = {field.part for field in fields if field.path is None or not field.path.steps}
 
-    def mask(self, chunk: RecordChunk) -> tuple[RecordChunk, MaskedSchemas | None]:
+    def mask(self, chunk: RecordChunk, topic: str) -> tuple[RecordChunk, MaskedSchemas | None]:
         """The second result is about the values."""
         if chunk.id_headers is not None and self._codecs.has_registry:
             chunk = self._schemas().with_ids(chunk)
@@ -84,11 +84,13 @@ class ChunkMasker:
             sections = [header_section(self._masked(Record(0, 0, None, None, one)).headers) for one in stored]
             chunk = chunk._replace(headers=BinaryColumn.from_list(sections))
         keys, _ = self._column(KEY, chunk.keys, lambda data: self._masked(Record(0, 0, data, None, ())).key)
-        values, found = self._column(VALUE, chunk.values, lambda data: self._masked(Record(0, 0, None, data, ())).value)
+        values, found = self._column(
+            VALUE, chunk.values, lambda data: self._masked(Record(0, 0, None, data, ())).value, f"{topic}-value"
+        )
         return chunk._replace(keys=keys, values=values), found
 
     def _column(
-        self, part: str, payloads: BinaryColumn, rule: PayloadRule
+        self, part: str, payloads: BinaryColumn, rule: PayloadRule, subject: str = ""
     ) -> tuple[BinaryColumn, MaskedSchemas | None]:
         if part not in self._parts:
             return payloads, None
@@ -100,7 +102,7 @@ class ChunkMasker:
             return masked_column(payloads, rule), None
         rows, schemas, has_plain_json = payloads.to_list(), self._schemas(), False
         paths: dict[int, set[FieldPath]] = {}
-        for row, document in enumerate(schemas.to_json(payloads).documents.to_list()):
+        for row, document in enumerate(schemas.to_json(payloads, subject=subject).documents.to_list()):
             payload = rows[row]
             if payload is None or not _has_schema_id(payload):
                 rows[row] = masked = rule(payload)
@@ -112,7 +114,7 @@ class ChunkMasker:
                 rows[row], places = self._with_schema(payload, document, rule)
                 if places:
                     paths.setdefault(int.from_bytes(payload[:_HEADER_BYTES]), set()).update(places)
-        columns = {schema_id: schemas.columns_of_id(schema_id, places) for schema_id, places in paths.items()}
+        columns = {schema_id: schemas.columns_of_id(schema_id, places, subject) for schema_id, places in paths.items()}
         return BinaryColumn.from_list(rows), MaskedSchemas(columns, has_plain_json)
 
     def _with_schema(self, payload: bytes, document: bytes, rule: PayloadRule) -> tuple[bytes, list[FieldPath]]:

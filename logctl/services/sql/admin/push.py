@@ -133,8 +133,8 @@ class _PushRun:
         )
 
     def _ordered(self, fetcher: ChunkReader) -> OrderedReader:
-        def masked(chunk: RecordChunk) -> RecordChunk:
-            return self._masked.mask(chunk)[0] if self._masked else chunk
+        def masked(chunk: RecordChunk, topic: str) -> RecordChunk:
+            return self._masked.mask(chunk, topic)[0] if self._masked else chunk
 
         return OrderedReader(
             fetcher, self._plan, self._database, self._schemas, _STEP_BYTES, mask=self._mask, masked=masked

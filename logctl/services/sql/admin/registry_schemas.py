@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.schemas.codecs.id_headers import HeaderId, id_header
 from logctl.schemas.protobuf.fields import is_repeated
@@ -56,9 +56,14 @@ def registry_schemas(
 
 
 class _SchemaReader:
-    """`to_json` takes a payload with its schema id, and raises ValueError."""
+    """`to_json` takes a payload with its schema id, and raises ValueError. `latest`: the Avro schema whose defaults
+    the records get; `with_defaults` adds them to a document of `flat_avro`."""
 
-    def __init__(self, registered: RegisteredCodec, declared: ColumnType | None, refuses_oneofs: bool) -> None:
+    def __init__(
+        self, registered: RegisteredCodec, declared: ColumnType | None, refuses_oneofs: bool, latest: AvroType | None
+    ) -> None:
+        self.with_defaults: Callable[[str], str] | None = None
+        self._extended: AvroType | None = None
         self._registered = registered
         self._messages: dict[Any, None] = {}
         self.to_json: Callable[[bytes], str] = _json_text
@@ -71,6 +76,8 @@ class _SchemaReader:
             self._avro = root if declared is None else with_time_numbers(root, declared)
             # A longer decimal would silently become NULL in its DECIMAL column.
             self.to_json = avro_to_json(self._avro, codec.within_precision())
+            if latest is not None:
+                self._add_defaults(root, latest if declared is None else with_time_numbers(latest, declared))
         elif registered.schema_type == "PROTOBUF":
             from logctl.schemas.codecs.protobuf_json import ProtobufDocuments
 
@@ -78,6 +85,14 @@ class _SchemaReader:
             self.to_json, self._messages = documents.to_json, documents.seen
         elif with_numbers := decimal_reader(_root_type(registered), declared):
             self.to_json = lambda payload: with_numbers(_json_text(payload))
+
+    def _add_defaults(self, writer: AvroType, latest: AvroType) -> None:
+        from logctl.services.sql.model.avro_defaults import AddedDefaults
+
+        defaults, as_written = AddedDefaults(writer, latest), self.to_json
+        if with_defaults := defaults.filler():
+            self.with_defaults, self._extended = with_defaults, defaults.root
+            self.to_json = lambda payload: with_defaults(as_written(payload))
 
     @cached_property
     def flat_avro(self) -> AvroType | None:
@@ -87,6 +102,8 @@ class _SchemaReader:
 
     def root_type(self) -> ColumnType:
         """For Protobuf, the fields of the messages that records have used so far."""
+        if self._extended is not None:
+            return SchemaTypes().of_avro(self._extended)
         if not self._messages:
             return _root_type(self._registered)
         fields: dict[str, ColumnType] = {}
@@ -114,9 +131,23 @@ class _RegistrySchemas:
         self._has_registry = has_registry
         self._schemas = RecordSchemas()
         self._lock = threading.Lock()
-        self._reader = lru_cache(_SCHEMAS_KEPT)(
-            lambda schema_id, declared, refuses_oneofs: _SchemaReader(self._of_id(schema_id), declared, refuses_oneofs)
-        )
+        self._cached_reader = lru_cache(_SCHEMAS_KEPT)(self._new_reader)
+
+    def _reader(self, schema_id: int, declared: ColumnType | None, refuses_oneofs: bool, subject: str) -> _SchemaReader:
+        has_defaults = schema_id not in self._files and self._of_id(schema_id).schema_type == "AVRO"
+        return self._cached_reader(schema_id, declared, refuses_oneofs, subject if has_defaults else "")
+
+    def _new_reader(
+        self, schema_id: int, declared: ColumnType | None, refuses_oneofs: bool, subject: str
+    ) -> _SchemaReader:
+        """Each new set of declared columns looks up the latest schema again, so a running service sees new fields."""
+        try:
+            latest = self._latest(subject) if subject else None
+        except (AccessDenied, UnusableSchema) as error:
+            latest = None
+            self._session.front_end.warn(f"older records get no defaults from subject {subject}: {error.message}")
+        root = latest.schema.root if latest and latest.schema_type == "AVRO" and latest.id != schema_id else None
+        return _SchemaReader(self._of_id(schema_id), declared, refuses_oneofs, root)
 
     def _of_id(self, schema_id: int) -> RegisteredCodec:
         if schema_id in self._files:
@@ -132,9 +163,11 @@ class _RegistrySchemas:
                 self._schemas.use_registry(service_of(session, REGISTRY), session.timeout_s, session.front_end.warn)
         return self._schemas
 
-    def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
+    def columns_of_id(
+        self, schema_id: int, as_text: Collection[FieldPath] = (), subject: str = ""
+    ) -> tuple[SqlColumn, ...]:
         """A schema that is not a record has no fields."""
-        root = with_text_at(self._reader(schema_id, None, False).root_type(), as_text)
+        root = with_text_at(self._reader(schema_id, None, False, subject).root_type(), as_text)
         return as_columns(root, "", ADHOC_TYPES) if root.kind == "STRUCT" else ()
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
@@ -187,9 +220,14 @@ class _RegistrySchemas:
             return HeaderId(_UNKNOWN_ID).to_bytes()
 
     def to_json(
-        self, payloads: BinaryColumn, declared: ColumnType | None = None, *, refuses_oneofs: bool = False
+        self,
+        payloads: BinaryColumn,
+        declared: ColumnType | None = None,
+        *,
+        refuses_oneofs: bool = False,
+        subject: str = "",
     ) -> DecodedColumn:
-        at_once = self._at_once(payloads, declared) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
+        at_once = self._at_once(payloads, declared, subject) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
         if at_once is not None and (at_once.is_present == payloads.is_present).all():
             return DecodedColumn(at_once, {})
         rows, errors = payloads.to_list(), {}
@@ -200,7 +238,7 @@ class _RegistrySchemas:
             if payload is None or len(payload) < _HEADER_BYTES or payload[0]:
                 continue
             if (to_json := by_header.get(header := payload[:_HEADER_BYTES])) is None:
-                to_json = by_header[header] = self._converter(int.from_bytes(header), declared, refuses_oneofs)
+                to_json = by_header[header] = self._converter(int.from_bytes(header), declared, refuses_oneofs, subject)
             try:
                 rows[row] = to_json(payload).encode()
             except ValueError as error:
@@ -209,7 +247,7 @@ class _RegistrySchemas:
                 rows[row], errors[row] = None, "the record's key or value is nested too deeply to decode"
         return DecodedColumn(payloads.from_list(rows) if by_header or at_once else payloads, errors)
 
-    def _at_once(self, payloads: BinaryColumn, declared: ColumnType | None) -> BinaryColumn | None:
+    def _at_once(self, payloads: BinaryColumn, declared: ColumnType | None, subject: str) -> BinaryColumn | None:
         """The documents of the most frequent schema, if that is a flat Avro schema."""
         import numpy as np
 
@@ -221,19 +259,24 @@ class _RegistrySchemas:
             return None
         schema_id = int(known[counts.argmax()])
         try:
-            root = self._reader(schema_id, declared, False).flat_avro
+            reader = self._reader(schema_id, declared, False, subject)
         except UnusableSchema:
             return None
-        if root is None:
+        if reader.flat_avro is None:
             return None
         from logctl.services.sql.model.avro_columns import flat_to_json
 
         has_header[has_header] = ids == schema_id
-        return flat_to_json(root, payloads, has_header)
+        documents = flat_to_json(reader.flat_avro, payloads, has_header)
+        if with_defaults := reader.with_defaults:
+            return documents.from_list([text and with_defaults(text.decode()).encode() for text in documents.to_list()])
+        return documents
 
-    def _converter(self, schema_id: int, declared: ColumnType | None, refuses_oneofs: bool) -> Callable[[bytes], str]:
+    def _converter(
+        self, schema_id: int, declared: ColumnType | None, refuses_oneofs: bool, subject: str
+    ) -> Callable[[bytes], str]:
         try:
-            return self._reader(schema_id, declared, refuses_oneofs).to_json
+            return self._reader(schema_id, declared, refuses_oneofs, subject).to_json
         except UnusableSchema as error:
             reason = error.message
             if schema_id == _UNKNOWN_ID:

@@ -39,9 +39,11 @@ class MaskedSchemas(NamedTuple):
 class SqlSchemas(Protocol):
     """A registry that is away or refuses raises a LogctlError: that is no fault of a record."""
 
-    def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
+    def columns_of_id(
+        self, schema_id: int, as_text: Collection[FieldPath] = (), subject: str = ""
+    ) -> tuple[SqlColumn, ...]:
         """The fields of a schema, with the types that `json_transform` reads from the documents of `to_json`.
-        `as_text`: places that hold text whatever the schema says."""
+        `as_text`: places that hold text whatever the schema says. `subject`: as in `to_json`."""
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
         """The format and the fields of the latest version; None if there is no such subject."""
@@ -60,11 +62,17 @@ class SqlSchemas(Protocol):
         """Return the chunk with the schema ids of its `id_headers` in front of these parts, as `to_json` needs them."""
 
     def to_json(
-        self, payloads: BinaryColumn, declared: ColumnType | None = None, *, refuses_oneofs: bool = False
+        self,
+        payloads: BinaryColumn,
+        declared: ColumnType | None = None,
+        *,
+        refuses_oneofs: bool = False,
+        subject: str = "",
     ) -> DecodedColumn:
         """Decode each payload that starts with a schema id. Other payloads stay as they are. A date or time
         of Avro is a number where `declared`, the type of a payload, has an integer. Connect's base64 decimals
-        are numbers. `refuses_oneofs`: a payload is unreadable if a declared STRUCT stands for a Protobuf oneof."""
+        are numbers. `refuses_oneofs`: a payload is unreadable if a declared STRUCT stands for a Protobuf oneof.
+        Avro records get the defaults of the fields that only the latest schema of `subject` has."""
 
     def check_schema_id(self, part: RecordPart) -> None:
         """Raise UsageError unless the part's columns can be written in the schema of its `schema_id`."""

@@ -198,8 +198,8 @@ def test_a_declaration_is_repeated_after_its_schema_has_evolved(node, operator):
         assert warning in operator.sql(create("early", ""), *flags).err
         for other in (create("early", "").replace("k STRING", "k INT"), create("early", ", e STRING")):
             assert "with another definition" in operator.sql(other, *flags, code=1).err
-        operator.sql(create("later", ""), *flags)  # aliases and defaults are not applied
-        assert operator.sql("SELECT * FROM later", *flags).out.split() == ["K,LONG,E", "a,,"]
+        operator.sql(create("later", ""), *flags)  # defaults are applied, and aliases are not
+        assert operator.sql("SELECT * FROM later", *flags).out.split() == ["K,LONG,E", "a,,d"]
 
 
 def test_the_topic_of_a_table_with_its_name_can_be_read(operator, counts):

@@ -271,7 +271,8 @@ class TopicRows:
         if (schemas := self._schemas()) is None:
             self.lacks_registry = True
             return values, {}
-        documents, errors = schemas.to_json(values)
+        subject = f"{self.fields.topic}-value"
+        documents, errors = schemas.to_json(values, subject=subject)
         rows = rows[documents.is_present[rows]]
         ids = values.data[values.bounds[rows, None] + np.arange(1, _SCHEMA_ID_END)].view(">u4").ravel()
         for index in np.flatnonzero(~np.isin(ids, list(self._schema_ids))).tolist():
@@ -279,7 +280,7 @@ class TopicRows:
                 place = int(chunk.partitions[rows[index]]), int(chunk.offsets[rows[index]])
                 if schemas.is_json_schema(schema_id):
                     self.fields.observe_plain_json()
-                self.fields.observe_schema(schemas.columns_of_id(schema_id), place)
+                self.fields.observe_schema(schemas.columns_of_id(schema_id, subject=subject), place)
                 self._schema_ids.add(schema_id)
         return documents, dict(errors)
 

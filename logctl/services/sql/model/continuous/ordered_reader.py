@@ -50,7 +50,7 @@ class OrderedReader:
         step_bytes: int,
         *,
         mask: str | None = None,
-        masked: Callable[[RecordChunk], RecordChunk] = lambda chunk: chunk,
+        masked: Callable[[RecordChunk, str], RecordChunk] = lambda chunk, topic: chunk,
         latest_ms: Callable[[int], int] = lambda highest_ms: highest_ms,
     ) -> None:
         self.fetcher = fetcher
@@ -95,7 +95,7 @@ class OrderedReader:
             if not (polled := self.fetcher.poll(wait_s)) and backlog <= self._backlog():
                 return has_timed
             for topic, chunk in polled:
-                self._add(topic, self._masked(chunk))
+                self._add(topic, self._masked(chunk, topic))
                 has_timed |= topic in self._times
 
     def peek(self) -> StepRecords:

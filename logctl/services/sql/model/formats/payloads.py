@@ -43,7 +43,10 @@ def to_objects(payloads: BinaryColumn, part: RecordPart, schemas: SqlSchemas | N
         documents, errors = _converted(payloads, _message_reader(part))
     if part.format in SCHEMA_FORMATS:
         to_json = required_schemas(schemas, part.format).to_json
-        documents, failed = to_json(payloads, part.root_type, refuses_oneofs=part.version != FIRST_VERSION)
+        subject = part.subject if part.name == "value" else ""  # a default must not change which keys are equal
+        documents, failed = to_json(
+            payloads, part.root_type, refuses_oneofs=part.version != FIRST_VERSION, subject=subject
+        )
         errors = {row: f"cannot be decoded: {reason}" for row, reason in failed.items()}
         for row in np.flatnonzero(payloads.is_present & ~_has_schema_id(payloads)).tolist():
             payload = payloads.data[payloads.bounds[row] : payloads.bounds[row + 1]].tobytes()
