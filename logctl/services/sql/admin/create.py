@@ -39,6 +39,7 @@ from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.admin.query_reads import UNASSIGNED, query_conditions
 from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights
 from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.admin.sample_checks import SampleChecks
 from logctl.services.sql.admin.schema_checks import (
     precision_warnings,
     refuse_union_structs,
@@ -107,6 +108,7 @@ class _DefinitionDraft:
         self._definitions = read_definitions(session.cluster, session.deadline)
         self._latest_type = type_lookup(session)
         self._new_topics: dict[str, CreateTopic] = {}
+        self._samples = SampleChecks(session, self._new_topics)
         self._relations: list[SqlRelation] = []
         self._queries: list[QueryDefinition] = []
         self._unsubmitted: list[QueryDefinition] = []
@@ -117,7 +119,7 @@ class _DefinitionDraft:
     def add(self, entry: CreateStatement) -> None:
         statement = entry.statement
         if isinstance(statement, CreateRelation):
-            self._declare(statement)
+            self._declare(statement, entry.options)
         elif isinstance(statement, CreateAsSelect):
             self._create_as(entry, statement)
         else:
@@ -139,7 +141,7 @@ class _DefinitionDraft:
 
     # -- statements ----------------------------------------------------------------------------------------------------
 
-    def _declare(self, statement: CreateRelation) -> None:
+    def _declare(self, statement: CreateRelation, options: SqlOptions) -> None:
         existing = self._existing(statement.name)
         if existing is not None and is_declared_by(existing, statement):
             self._keep(existing, statement, is_same=True)
@@ -162,6 +164,7 @@ class _DefinitionDraft:
                 statement.properties.replicas,
                 topic_settings(relation, statement.properties.retention_ms),
             )
+        self._warnings += self._samples.relation_warnings(relation, options)
         self._commit(relation)
 
     def _warn_about_newer_schema(self, existing: SqlRelation, statement: CreateRelation) -> None:
@@ -190,6 +193,7 @@ class _DefinitionDraft:
         topic = None if is_planned else self._new_topics.get(plan.sink.topic)
         if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
             query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
+        self._warnings += self._samples.expiry_warnings(plan, entry.options)
         self._commit(plan.sink, query)
 
     def _insert_into(self, entry: CreateStatement, statement: InsertSelect) -> None:
@@ -201,6 +205,7 @@ class _DefinitionDraft:
         if plan.sink.topic not in self._new_topics:
             topic = new_queries.existing_topic(self._session, plan.sink.topic)
             new_queries.refuse_reserved_topic(self._session, topic.name, topic)
+        self._warnings += self._samples.expiry_warnings(plan, entry.options)
         self._commit(None, self._new_query(entry, plan))
 
     def _existing(self, name: str) -> SqlRelation | None:
