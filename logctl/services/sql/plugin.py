@@ -62,7 +62,7 @@ PLUGIN = Plugin(
         "SQL service",
         ".sql.admin.health:query_findings",
         ".sql.admin.health:query_causes",
-        cause_kinds=("query-stopped",),
+        cause_kinds=("query-stopped", "query-incomplete"),
     ),
     amend_group_cause=".sql.admin.health:amend_group_cause",
     group_prefix=".sql.model.status:GROUP_PREFIX",

@@ -16,7 +16,7 @@ from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn,
 from logctl.tui.widgets.styled import Line, wrapped
 
 _ROLES: Final = {"running": GOOD, "failed": ALERT, "paused": MUTED}
-_LEFT_OUT: Final = {"LATE": "late", "UNREADABLE": "unreadable", "FAILED-ROWS": "failed_rows"}
+_LEFT_OUT: Final = {"LATE": "late", "UNREADABLE": "unreadable", "FAILED-ROWS": "failed_rows", "MISTIMED": "mistimed"}
 """Column -> its count of records that are missing or incomplete in the result."""
 
 
@@ -46,7 +46,7 @@ class QueriesView(ReadView):
         return all_listed(columns, {**styles, "STATE": lambda item: _ROLES.get(item["state"], WARNING)})
 
     def faulty(self, item: Item) -> bool:
-        return bool(item["problem"] or item["unreadable"] or item["failed_rows"])
+        return bool(item["problem"] or item["unreadable"] or item["failed_rows"] or item["mistimed"])
 
     def detail(self, item: Item, width: int) -> Detail:
         texts = [(item["problem"], ALERT), (item["advice"], ""), (item["first_unreadable"], WARNING)]
@@ -58,6 +58,9 @@ class QueriesView(ReadView):
             "records read": count_text(item["read"]),
             "records written": count_text(item["written"]),
             "rows in state store": count_text(item["state_rows"]),
+            "null GROUP BY values": count_text(item["ungrouped"] or None),
+            "wrong times": count_text(item["mistimed"] or None),
+            "last dropped record": time_text(item["last_drop_ms"]),
             "watermark": time_text(item["watermark_ms"]),
         }
         figures = field_lines([(label, text) for label, text in fields.items() if text], width)

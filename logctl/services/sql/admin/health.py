@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, read_remedy
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.nodes.health import ClusterView
-from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
+from logctl.services.sql.admin.query_drops import drops_text, has_recent_drop, lacks_groups
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.services.sql.model.status import STALE_AFTER_MS, query_of_group
+from logctl.services.sql.model.status import STALE_AFTER_MS, QueryStatus, query_of_group
 
 if TYPE_CHECKING:
     from logctl.services.sql.admin.query_reads import QueryCondition
@@ -30,6 +31,8 @@ class QueryCode(Enum):
     STOPPED = auto()
     WATERMARK_AHEAD = auto()
     CHANGELOG = auto()
+    DROPPING = auto()
+    MERGED_UPDATES = auto()
 
 
 def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding] | None:
@@ -92,18 +95,46 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             if status.changelog_problem:
                 finding = _warning(subject, status.changelog_problem, status.changelog_advice)
                 findings.append(finding._replace(code=QueryCode.CHANGELOG))
-            counts = {"late record": status.late, "unreadable record": status.unreadable}
-            left_out = [counted(number, noun) for noun, number in counts.items() if number]
-            facts = [f"has skipped {', '.join(left_out)}"] if left_out else []
-            facts += [f"has counted {counted(status.failed_rows, 'failed row')}"] if status.failed_rows else []
-            if facts:
-                sentence, hint = f"the query {' and '.join(facts)}", f"`logctl sql query describe {query.id}`"
-                findings.append(HealthFinding(SQL_CHECK, FindingSeverity.INFO, subject, sentence, f"see {hint}"))
+            findings += _drop_findings(
+                subject, status, now_ms, may_warn=condition.state == "running" and not drops_records
+            )
+    findings += _merge_findings([query for query, _ in queries])
     if unassigned:
         several = f"{len(unassigned):,} continuous queries are"
         which = f"query {unassigned[0][0].id} is" if len(unassigned) == 1 else several
         findings.append(_warning(_SERVICE, f"{which} not run by any SQL service", unassigned[0][1].advice))
     return findings
+
+
+def _drop_findings(subject: str, status: QueryStatus, now_ms: int, *, may_warn: bool) -> Iterator[HealthFinding]:
+    """Yield a warning while the query drops records, and an info line afterwards."""
+    if not (drops := drops_text(status)):
+        return
+    sentence, hint = f"the query {drops}", f"see `logctl sql query describe {status.id}`"
+    if status.last_drop_ms is not None:
+        sentence += f", the last {duration_text(max(0, now_ms - status.last_drop_ms))} ago"
+    if may_warn and (has_recent_drop(status, now_ms) or lacks_groups(status)):
+        yield _warning(subject, sentence, hint)._replace(code=QueryCode.DROPPING)
+    else:
+        yield HealthFinding(SQL_CHECK, FindingSeverity.INFO, subject, sentence, hint)
+
+
+def _merge_findings(queries: Sequence[QueryDefinition]) -> Iterator[HealthFinding]:
+    """Yield a warning for each query whose merged updates are read as a stream or joined to a stream, also by way of
+    other tables. Queries of tables alone reach the same rows with merged updates."""
+    for writer in (query for query in queries if query.merges_updates):
+        topics, affected = [writer.sink.topic], set()
+        for topic in topics:
+            for reader in (query for query in queries if topic in query.input_topics):
+                if any(relation.kind == "STREAM" for relation in reader.inputs):
+                    affected.add(reader.id)
+                elif reader.sink.topic not in topics:
+                    topics.append(reader.sink.topic)
+        if affected:
+            readers = ", ".join(sorted(affected))
+            sentence = f"the query merges its updates, so the results of {readers} depend on how the records arrive"
+            hint = f"create the query of {writer.sink.name} again without SET 'cache.max.bytes.buffering'"
+            yield _warning(f"query {writer.id}", sentence, hint)._replace(code=QueryCode.MERGED_UPDATES)
 
 
 def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
@@ -117,6 +148,11 @@ def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
         yield cause(
             "service-problem", "warning", _SERVICE, title, first, hint=hint, effects=effects, remedies=[listing]
         )
+    for finding in unexplained.take(lambda finding: finding.code in (QueryCode.DROPPING, QueryCode.MERGED_UPDATES)):
+        remedies = [read_remedy("describe the query", ["sql", "query", "describe", finding.name])]
+        event = "drops records" if finding.code is QueryCode.DROPPING else "merges updates that another query needs"
+        title, detail = f"Query {finding.name} {event}", finding.sentence
+        yield cause("query-incomplete", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
     stopped = unexplained.take(lambda finding: isinstance(finding.code, QueryCode))
     if len(stopped) > _QUERIES_SHOWN:
         first, *effects = (f"{finding.subject}: {finding.sentence}" for finding in stopped)

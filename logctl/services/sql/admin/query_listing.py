@@ -31,6 +31,8 @@ class ListedQuery(TypedDict):
     ]
     problem: Annotated[str | None, "why the query does not run, or why it drops new records as late"]
     unmatched: Annotated[int | None, "number of stream records that had no partner in the query's joins"]
+    ungrouped: Annotated[int | None, "number of rows that were skipped because a GROUP BY value was null"]
+    mistimed: Annotated[int | None, "number of records and results that were left out because of a wrong time"]
 
 
 class ListedQueryPosition(TypedDict):
@@ -66,6 +68,7 @@ class DescribedQuery(ListedQuery):
         list[str], "where the query, which an earlier release defined, differs from a new definition with the same text"
     ]
     late_advice: Annotated[str | None, "how to avoid late records, if the query has counted any"]
+    last_drop_ms: Annotated[int | None, "when late, unreadable, failed_rows or mistimed last rose, in ms since 1970"]
 
 
 def listed_query(item: Mapping[str, Any]) -> dict[str, Any]:
@@ -95,6 +98,9 @@ def _headline(item: Mapping[str, Any]) -> str:
         lines.append(f"  failed rows (a SQL expression failed, or a table's record had no key): {failed}")
         lines.append(f"  rows in the query's state: {held}")
     details = {
+        "rows skipped for a null GROUP BY value": item["ungrouped"] and count_text(item["ungrouped"]),
+        "records left out for a wrong time": item["mistimed"] and count_text(item["mistimed"]),
+        "last dropped record": time_text(item["last_drop_ms"]),
         "changelog": _changelog_text(item),
         "changelog problem": item["changelog_problem"],
         "watermark": time_text(item["watermark_ms"]),
@@ -110,6 +116,7 @@ def _headline(item: Mapping[str, Any]) -> str:
     return "".join(f"{neutral(line)}\n" for line in lines)
 
 
+_LATER_COUNTS: Final = (count("UNGROUPED", "ungrouped", spare=DETAIL), count("MISTIMED", "mistimed", spare=DETAIL))
 QUERIES: Final = Listing(
     "queries",
     ListedQuery,
@@ -125,6 +132,7 @@ QUERIES: Final = Listing(
         plain("ENGINE", "engine", spare=DETAIL),
         plain("PROBLEM", "problem", prose=True),
         count("UNMATCHED", "unmatched"),
+        *_LATER_COUNTS,
     ),
     also=OfCluster,
 )
@@ -143,7 +151,11 @@ DESCRIBED_QUERIES: Final = Listing(
         "QUERY",
         _headline,
         (
-            *(column for column in QUERIES.columns if column.title not in ("ID", "LAG", "UNMATCHED")),
+            *(
+                column
+                for column in QUERIES.columns
+                if column.title not in ("ID", "LAG", "UNMATCHED", "UNGROUPED", "MISTIMED")
+            ),
             count("TOTAL-LAG", "lag"),
             count("READ", "read"),
             count("WRITTEN", "written"),
@@ -165,6 +177,8 @@ DESCRIBED_QUERIES: Final = Listing(
             size("CHANGELOG-SIZE", "changelog_bytes"),
             plain("CHANGELOG-PROBLEM", "changelog_problem"),
             plain("LATE-ADVICE", "late_advice"),
+            *_LATER_COUNTS,
+            moment("LAST-DROP", "last_drop_ms"),
         ),
     ),
     OfCluster,

@@ -45,20 +45,23 @@ def committed_offsets(
     }
 
 
+def checkpoint_text(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> str:
+    """Return the metadata of the group's first offset, which holds the checkpoint; empty without that offset."""
+    first = min(query.input_topics), 0
+    cluster.refresh(deadline, query.input_topics)
+    offsets = stable_offsets(cluster, query.group_id, [first], deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)))
+    return offsets[first].metadata if first in offsets else ""
+
+
 def kept_sink_partitions(
     cluster: Cluster, query: QueryDefinition, sink: Topic, deadline: Deadline
 ) -> tuple[int, list[str]]:
     """Return the `sink_partitions` for a query that replaces this query, and a warning if they are unknown. `sink`: the
-    result topic as it is now. The metadata of the group's first offset holds the checkpoint."""
+    result topic as it is now."""
     if query.sink.kind != "TABLE" or query.engine != "logctl":
         return 0, []
-    first = min(query.input_topics), 0
     try:
-        cluster.refresh(deadline, query.input_topics)
-        offsets = stable_offsets(
-            cluster, query.group_id, [first], deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
-        )
-        checkpoint = json.loads(offsets[first].metadata)
+        checkpoint = json.loads(checkpoint_text(cluster, query, deadline))
         is_same_topic = checkpoint["sink_id"] == uuid_text(sink.topic_id)
         return int(checkpoint.get("sink_partitions", 0)) if is_same_topic else 0, []
     except Cancelled:

@@ -201,6 +201,8 @@ def _item(
         "failed_rows": status.failed_rows if status else None,
         "problem": condition.problem,
         "unmatched": status.unmatched if status else None,
+        "ungrouped": status.ungrouped if status else None,
+        "mistimed": status.mistimed if status else None,
         "statement": query.statement,
         "inputs": [relation.name for relation in query.inputs],
         "sink_topic": query.sink.topic,
@@ -223,6 +225,7 @@ def _item(
         "positions": [cast(ListedQueryPosition, position._asdict()) for position in positions or ()],
         "former_rules": _former_rules(query),
         "late_advice": _late_advice(query) if status and status.late else None,
+        "last_drop_ms": status.last_drop_ms if status else None,
     }
 
 
@@ -233,9 +236,13 @@ def _late_advice(query: QueryDefinition) -> str | None:
         return None
     if plan.window is None and all(join.right.kind == "TABLE" for join in plan.joins):
         return "ASOF JOIN keeps a table's versions for 24 hours; a new query without ASOF has no late records"
+    advice = "create the query again with a longer GRACE PERIOD"
+    if plan.has_partition_time:  # a pause makes no record late
+        return advice
+    wait = "--idle-after of `logctl sql run`" if query.idle_wait_ms is None else duration_text(query.idle_wait_ms)
     return (
-        "create the query again with a longer GRACE PERIOD; if a partition pauses while others go on, raise "
-        "--idle-after of `logctl sql run`, because the watermark does not wait for an idle partition"
+        f"{advice}; if a partition pauses while others go on, first SET 'max.task.idle.ms' to more than the pause, "
+        f"because the watermark waits for an idle partition only for {wait}"
     )
 
 

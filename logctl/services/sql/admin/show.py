@@ -37,6 +37,8 @@ _MORE_QUERY_COLUMNS: Final = {
     "state_rows": "BIGINT",
     "statement": "VARCHAR",
     "unmatched": "BIGINT",
+    "ungrouped": "BIGINT",
+    "mistimed": "BIGINT",
 }
 
 

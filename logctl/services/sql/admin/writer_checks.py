@@ -12,12 +12,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, list_offsets
-from logctl.common.errors import Cancelled, LogctlError
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
-from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
+from logctl.services.sql.admin.query_drops import drops_text, with_committed_counts
+from logctl.services.sql.admin.query_positions import QueryPosition, checkpoint_text, query_positions
 from logctl.services.sql.admin.query_reads import QueryCondition, query_conditions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.status import QueryStatus
 from logctl.wire.special_timestamps import LATEST
 
 if TYPE_CHECKING:
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 
 CATCH_UP_S: Final = 3.0
 """For all writers of one statement together."""
+_CHECKPOINT_S: Final = 2.0
 _ADVANCING: Final = ("running", "starting")
 
 
@@ -61,25 +64,44 @@ class WriterChecks:
         self._patience: Deadline | None = None
         self._derived_topics: set[str] = set()
         self._problems: dict[str, _WriterProblem | None] = {}
+        self._drops: dict[str, str] = {}
 
     def notices(self, relation: SqlRelation, queries: Sequence[QueryDefinition]) -> list[str]:
-        """Return a notice for each of the upstream queries that is behind or does not run. Call this before the
-        relation's end offsets are fixed. Raises OutdatedRelation if a strict query may lack results, and Cancelled."""
+        """Return a notice for each of the upstream queries that is behind, does not run or has dropped records. Call
+        this before the relation's end offsets are fixed. A strict query raises OutdatedRelation if results may be
+        outstanding, and OperationFailed for dropped records. Raises Cancelled."""
         self._derived_topics |= {query.sink.topic for query in queries if query.engine == "logctl"}
         unexamined = [query for query in queries if query.id not in self._problems]
         conditions = query_conditions(self._session.renewed(), unexamined)
         self._problems |= {query.id: self._problem(query, conditions[query.id]) for query in unexamined}
+        self._drops |= {query.id: self._dropped(query, conditions[query.id]) for query in unexamined}
         notices = []
         for query in queries:
+            role = "its query" if query.sink.topic == relation.topic else "the upstream query"
+            advice = f"see `logctl sql query describe {query.id}`"
             if problem := self._problems[query.id]:
-                role = "its query" if query.sink.topic == relation.topic else "the upstream query"
                 effect = "may get no new results" if problem.is_complete else "may be out of date"
                 notice = f"{relation.kind.lower()} {relation.name} {effect}: {role} {query.id} {problem.words}"
-                advice = f"see `logctl sql query describe {query.id}`"
                 if self._options.strict and not problem.is_complete:
                     raise OutdatedRelation(notice, advice)
                 notices.append(f"{notice}; {advice}")
+            if drops := self._drops[query.id]:
+                notice = f"{relation.kind.lower()} {relation.name} may be incomplete: {role} {query.id} {drops}"
+                if self._options.strict:
+                    raise OperationFailed(notice, f"{advice}, or leave out --strict")
+                notices.append(f"{notice}; {advice}")
         return notices
+
+    def _dropped(self, query: QueryDefinition, condition: QueryCondition) -> str:
+        """Return what the query has dropped. Without a readable checkpoint, the last status counts."""
+        status = condition.status or QueryStatus(query.id, "starting")
+        try:
+            deadline = self._session.renewed().deadline.at_most(_CHECKPOINT_S)
+            return drops_text(with_committed_counts(status, checkpoint_text(self._session.cluster, query, deadline)))
+        except Cancelled:
+            raise
+        except LogctlError:
+            return drops_text(status)
 
     def _problem(self, query: QueryDefinition, condition: QueryCondition) -> _WriterProblem | None:
         """Return None if the query runs and is up to date. The lag of a failed query proves nothing: one of its topics

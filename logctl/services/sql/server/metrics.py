@@ -62,6 +62,9 @@ class SqlMetrics(ServiceMetrics):
         unmatched = Family(
             "logctl_sql_query_unmatched_records_total", "counter", "Records without a partner in a join.", _QUERY
         )
+        ungrouped = Family(
+            "logctl_sql_query_ungrouped_rows_total", "counter", "Rows with a null GROUP BY value.", _QUERY
+        )
         failures = Family("logctl_sql_query_failures_total", "counter", "Times that the SQL query failed.", _QUERY)
         rows = Family("logctl_sql_query_state_rows", "gauge", "Rows in the query's local state.", _QUERY)
         saved = Family(
@@ -83,9 +86,10 @@ class SqlMetrics(ServiceMetrics):
                 skipped.add(getattr(status, field), status.id, reason)
             if status.unmatched is not None:
                 unmatched.add(status.unmatched, status.id)
+            ungrouped.add(status.ungrouped, status.id)
             failures.add(worker.failures, status.id)
             rows.add(status.state_rows, status.id)
-        yield from (read, written, skipped, unmatched, failures, rows, saved, size)
+        yield from (read, written, skipped, unmatched, ungrouped, failures, rows, saved, size)
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:
         """The ends come from the cluster, because a paused or failed query reads nothing while its lag grows."""

@@ -181,6 +181,27 @@ def test_running_queries_without_a_changelog_are_one_cause() -> None:
     assert "changelog of 3 " in title
 
 
+@pytest.mark.parametrize(
+    ("counts", "warns"),
+    [
+        ({"late": 1, "last_drop_ms": NOW_MS - 60_000}, True),
+        ({"late": 1, "last_drop_ms": NOW_MS - 600_000}, False),
+        ({"read": 100, "unmatched": 100}, False),
+        ({"read": 100, "written": 50, "ungrouped": 50}, False),
+        ({"read": 100, "written": 1, "ungrouped": 99}, True),
+    ],
+)
+def test_health_warns_only_while_a_query_drops_records(counts, warns) -> None:
+    assert causes((A_TO_B, status("running", **counts))) == [f"Query {A_TO_B.id} drops records"] * warns
+
+
+@pytest.mark.parametrize(("kind", "warns"), [("STREAM", True), ("TABLE", False)])
+def test_health_warns_of_merged_updates_that_reach_a_stream(kind, warns) -> None:
+    queries = A_TO_B._replace(merges_updates=True), copy("Q2", B._replace(kind=kind), C)
+    titles = causes(*((query, status("running")) for query in queries))
+    assert ["merges updates" in title for title in titles] == [True] * warns
+
+
 def test_many_failed_queries_are_one_cause() -> None:
     failed = [(copy(f"Q{number}", A, B), status("failed", problem="lost")) for number in range(11)]
     assert causes(*failed[:2]) == ["Query Q0 has stopped", "Query Q1 has stopped"]
