@@ -20,7 +20,7 @@ import duckdb
 
 from logctl.admin.contexts.session import Session
 from logctl.client.read_errors import OffsetsGone
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, NotFound, OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
 from logctl.services.sql.admin.declared_names import DeclaredNames
@@ -33,11 +33,13 @@ from logctl.services.sql.model.adhoc.streamed_query import run_streamed
 from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.time_offsets import with_offsets
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
-from logctl.services.sql.model.continuous.plan import SqlColumn
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
+from logctl.services.sql.model.ksql.pull_text import in_duckdb_spelling
 
 _RESULT: Final = quote_name("the result")
+_PLAIN_RESULT: Final = quote_name("the result for plain topics")
 _BATCH_ROWS: Final = 2048
 _THREAD_BYTES: Final = 128 << 20
 """Of the memory limit, for each of DuckDB's threads: with less, sorts and joins fail instead of spilling."""
@@ -58,6 +60,7 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredName
     """Returns when the topics have been read. Without `declared`, each name in FROM is a topic.
 
     Raises UsageError for a mistake in the query, OperationFailed, Cancelled, and the errors of the cluster."""
+    written, text = text, in_duckdb_spelling(text, declared.find) if declared else text
     with ExitStack() as resources:
         reads = AdhocReads(session, options)
         partial_file = _partial_file(options.parquet_file, resources)
@@ -66,7 +69,9 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredName
         try:
             syntax = AdhocSyntax(database, text)
             sources = _sources(reads, database, syntax, declared)
-            _compute(reads, database, syntax, sources)
+            pull = _compute(reads, database, syntax, sources)
+            if pull and declared and (hidden := _hidden_topics(reads, syntax, declared)):
+                _compare_with_topics(reads, database, written, hidden, _ksql_differences(pull, sources))
             topics = [source for source in sources.values() if isinstance(source, TopicSource)]
             reads.notices |= dict.fromkeys(notice for topic in topics for notice in topic.order_notices(syntax))
             notices = [*reads.notices, *_notices(sources)]
@@ -115,7 +120,7 @@ def _sources(
     """By `TableReference.start`. Files are left to DuckDB."""
     sources: dict[int, AdhocSource] = {}
     fields: dict[str, TopicFields] = {}
-    named = (table for table in syntax.tables if not (table.function or syntax.is_string(table)))
+    named = (table for table in syntax.tables if table.function in ("", "declared") and not syntax.is_string(table))
     relations = {table.start: declared.find_input(table.name) for table in named} if declared else {}
     for table in syntax.tables:
         if syntax.is_string(table) and not table.function:
@@ -132,6 +137,8 @@ def _sources(
             hashed_partitions = declared.hashed_partitions(relation)
             sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax, hashed_partitions)
             continue
+        if table.function == "declared":
+            raise NotFound(f"no stream or table {table.name} was found", "SHOW STREAMS and SHOW TABLES list them")
         topic = reads.find_topic(table.name)
         shared = fields.setdefault(topic, TopicFields(topic, syntax.names, syntax.needs_all_columns))
         sources[table.start] = TopicSource(reads, database.cursor(), table, shared)
@@ -143,14 +150,16 @@ def _compute(
     database: duckdb.DuckDBPyConnection,
     syntax: AdhocSyntax,
     sources: dict[int, AdhocSource],
-) -> None:
+    into: str = _RESULT,
+) -> PullAttempts | None:
     """Fill the result table. Each repetition follows a wider type or a new column, so the attempts come to an end."""
     deletions, is_topic = 0, [isinstance(source, TopicSource) for source in sources.values()]
     pull = None if all(is_topic) else PullAttempts(is_strict=reads.options.strict, has_topics=any(is_topic))
     while True:
         try:
             try:
-                return _attempt(reads, database.cursor(), syntax, sources, pull)
+                _attempt(reads, database.cursor(), syntax, sources, pull, into)
+                return pull
             except (duckdb.BinderException, UsageError) as error:  # KSQL too refuses a field of undecided type
                 only_undecided = not DuckDbFault.UNKNOWN_COLUMN.found_in(error)
                 if not any(source.search_fields(only_undecided=only_undecided) for source in sources.values()):
@@ -173,6 +182,7 @@ def _attempt(
     syntax: AdhocSyntax,
     sources: dict[int, AdhocSource],
     pull: PullAttempts | None,
+    into: str,
 ) -> None:
     with closing(connection):
         connection.execute("BEGIN")
@@ -187,7 +197,7 @@ def _attempt(
             yield from (*definitions, *function_definitions(query))
             select = pull.translated(connection, query) if pull else query
             select, notices = with_offsets(connection, select, is_pull=pull is not None)
-            yield from (f"CREATE TABLE {_RESULT} AS FROM (\n{select}\n)", "COMMIT")
+            yield from (f"CREATE TABLE {into} AS FROM (\n{select}\n)", "COMMIT")
             reads.notices |= dict.fromkeys([*notices, *(pull.notices if pull else ())])
 
         feeds = {f"rows {start}": plan.feed for start, plan in plans.items()}
@@ -197,6 +207,81 @@ def _attempt(
 
 def _notices(sources: dict[int, AdhocSource]) -> list[str]:
     return list(dict.fromkeys(notice for source in sources.values() for notice in source.notices()))
+
+
+# ---- hidden topics ---------------------------------------------------------------------------------------------------
+
+
+def _hidden_topics(reads: AdhocReads, syntax: AdhocSyntax, declared: DeclaredNames) -> dict[str, SqlRelation]:
+    """Return the relations by the topics that they hide; none if the statement cannot be about topics alone."""
+    hidden = {}
+    for table in syntax.tables:
+        if table.function == "declared":
+            return {}
+        if not (table.function or syntax.is_string(table)) and (relation := declared.find(table.name)):
+            try:
+                topic = reads.find_topic(table.name)
+            except (OperationFailed, UsageError, AccessDenied):
+                return {}
+            if topic == relation.topic and declared.is_result(relation):
+                return {}
+            hidden[topic] = relation
+    return hidden
+
+
+def _ksql_differences(pull: PullAttempts, sources: dict[int, AdhocSource]) -> list[str]:
+    """Return the rules of KSQL that may have affected the result."""
+    from logctl.services.sql.admin.declared_source import DeclaredSource
+
+    scanned = [source for source in sources.values() if isinstance(source, DeclaredSource)]
+    reasons = [f"KSQL's meaning holds for {', '.join(pull.ksql_names)}"] if pull.ksql_names else []
+    if pull.replaces_nulls and (len(sources) > 1 or any(source.has_nulls for source in scanned)):
+        reasons.append("in KSQL, a comparison with NULL is false, and a group's sum or average of no values is 0")
+    if any(source.has_tombstones for source in scanned):
+        reasons.append("tombstones are left out")
+    return reasons
+
+
+def _compare_with_topics(
+    reads: AdhocReads,
+    database: duckdb.DuckDBPyConnection,
+    text: str,
+    hidden: dict[str, SqlRelation],
+    reasons: list[str],
+) -> None:
+    """Add a notice if the statement has another answer for the hidden topics. Raises OperationFailed if strict."""
+    from logctl.services.sql.admin.hidden_topics import (
+        changed_answer,
+        has_same_rows,
+        names_declared_column,
+        relation_differences,
+    )
+
+    plain, is_certain = reads.for_comparison(), True
+    try:
+        syntax = AdhocSyntax(database, in_duckdb_spelling(text, lambda name: None))
+        sources = _sources(plain, database, syntax, None)
+        for table in syntax.tables:
+            source = sources.get(table.start)
+            if isinstance(source, TopicSource) and (topic := plain.find_topic(table.name)) in hidden:
+                source.prepare(database)
+                if names_declared_column(hidden[topic], syntax.names, source.used_fields()):
+                    return
+                reasons = [*reasons, *relation_differences(hidden[topic], topic, source.used_fields())]
+        if not reasons:
+            return
+        _compute(plain, database, syntax, sources, _PLAIN_RESULT)
+        if has_same_rows(database, _RESULT, _PLAIN_RESULT, by_name=syntax.needs_all_columns):
+            return
+    except (UsageError, AccessDenied, duckdb.ProgrammingError, duckdb.DataError):
+        return  # the statement has no answer for the topics
+    except (OperationFailed, duckdb.Error):
+        is_certain = False
+    if reasons:
+        change = changed_answer(hidden, reasons, is_certain=is_certain)
+        if reads.options.strict:
+            raise change
+        reads.notices[f"{change.message}; {change.hint}"] = None
 
 
 # ---- the result ------------------------------------------------------------------------------------------------------

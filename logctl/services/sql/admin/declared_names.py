@@ -75,6 +75,11 @@ class DeclaredNames:
                 self.notices[f"{subject} gets no new results: its query {writer} was terminated"] = None
         return relation
 
+    def is_result(self, relation: SqlRelation) -> bool:
+        """Return whether the relation was created with a query, so that its topic was never read without it."""
+        has_query = any(not query.is_insert for query in self._definitions.writers_of(relation.name))
+        return has_query or relation.name in self._definitions.terminated_writers
+
     def hashed_partitions(self, relation: SqlRelation) -> int:
         """Return among how many partitions Kafka's hash has placed all keys of a table; 0 unless that is certain."""
         writers = self._writers_of(relation)

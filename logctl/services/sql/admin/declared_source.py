@@ -39,7 +39,8 @@ _REGISTRY_FORMATS = {"AVRO", "PROTOBUF", "JSON_SR"}
 
 
 class DeclaredSource:
-    """A AdhocSource. `database`: a connection of its own. `hashed_partitions`: see `DeclaredNames`."""
+    """A AdhocSource. `database`: a connection of its own. `hashed_partitions`: see `DeclaredNames`.
+    `has_tombstones`, and `has_nulls` in the columns that the query names: what the scans have seen."""
 
     def __init__(
         self,
@@ -68,6 +69,8 @@ class DeclaredSource:
         """What identifies a table's row. With masks, `_key` stands in for the key columns."""
         self._columns += [column.name for column in relation.value_columns]
         self._columns += [name for name in _PSEUDO_COLUMNS if name in named]
+        self.has_tombstones = self.has_nulls = False
+        self._is_null = " OR ".join(f"{quote_name(name)} IS NULL" for name in self._columns if name.upper() in named)
         self._spans: TopicSpans = {}
         self._keys: set[bytes] | None = None
         self._unreadable = RecordCount()
@@ -113,7 +116,7 @@ class DeclaredSource:
     def column_list(self) -> str:
         columns = columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
         topic = quote_name(self._topic)
-        return f"{columns}; to query undeclared record fields, _offset or _value, write FROM topic({topic})"
+        return f"{columns}; to query undeclared record fields, _timestamp, _offset or _value, write FROM topic({topic})"
 
     def _chunks(self) -> Iterator[MaskedChunk]:
         reads = self._reads
@@ -165,6 +168,11 @@ class DeclaredSource:
             if (unreadable.count or hidden.count) and self._reads.options.strict:
                 raise unreadable_failure(self._topic, unreadable if unreadable.count else hidden)
             select = f"FROM {_DECODED}"
+            self.has_tombstones |= not chunk.values.is_present.all()
+            if self._is_null and not self.has_nulls:
+                self.has_nulls = bool(
+                    self._database.execute(f"SELECT 1 {select} WHERE {self._is_null} LIMIT 1").fetchall()
+                )
             if key_ids is not None:
                 self._database.register("key_ids", ChunkTable([chunk._replace(keys=key_ids)]))
                 select = (

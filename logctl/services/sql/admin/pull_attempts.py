@@ -20,10 +20,12 @@ ROW_FAILURES: Final = (duckdb.ConversionException, duckdb.OutOfRangeException, d
 
 
 class PullAttempts:
-    """`has_topics`: the query also reads a plain topic."""
+    """`has_topics`: the query also reads a plain topic. `ksql_names` and `replaces_nulls`: as in PullTranslation."""
 
     def __init__(self, *, is_strict: bool, has_topics: bool) -> None:
         self.notices: list[str] = []
+        self.ksql_names: list[str] = []
+        self.replaces_nulls = False
         self._is_strict = is_strict
         self._has_topics = has_topics
         self._has_formulas = False
@@ -36,6 +38,7 @@ class PullAttempts:
         self._has_formulas = False
         translation = PullTranslation(database, select)
         self._has_formulas, self.notices = translation.has_formulas, list(translation.notices)
+        self.ksql_names, self.replaces_nulls = list(translation.ksql_names), translation.replaces_nulls
         if self._has_topics and translation.ksql_names:
             names = ", ".join(translation.ksql_names)
             self.notices.append(f"the query reads a stream or table, so KSQL's meaning holds for topics too: {names}")

@@ -62,9 +62,8 @@ def _adhoc_answer(session: Session, text: str, options: SqlOptions, names: Decla
 
         return adhoc_answer(session, text, options, names.find_input)
     from logctl.services.sql.admin.adhoc_query import ask
-    from logctl.services.sql.model.ksql.pull_text import in_duckdb_spelling
 
-    return ask(session, in_duckdb_spelling(text, names.find), options, names)
+    return ask(session, text, options, names)
 
 
 def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAnswer:

@@ -15,7 +15,7 @@ from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
 from logctl.services.sql.model.adhoc.split_keys import SplitKeys
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed
 from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
-from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
+from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, FieldColumn, TopicFields
 from logctl.services.sql.model.adhoc.topic_rows import RecordCount, RowLayout, TopicRows, rows_view
 from logctl.wire.record_chunk import RecordChunk
 
@@ -157,6 +157,9 @@ class TopicSource:
                     return True
             self._searched.append(spans)
         return False
+
+    def used_fields(self) -> list[FieldColumn]:
+        return self._fields.needed_columns()
 
     def order_notices(self, syntax: AdhocSyntax) -> list[str]:
         return self._fields.order_remarks(syntax.ordered_names, syntax.has_time_with_offset)

@@ -107,7 +107,9 @@ def target():
 
 
 def answered(target, text, *masks, stream=None, strict=False):
-    declared = SimpleNamespace(find_input=lambda name: stream, hashed_partitions=lambda relation: 0)
+    declared = SimpleNamespace(
+        find=lambda name: None, find_input=lambda name: stream, hashed_partitions=lambda relation: 0
+    )
     with open_session(target, 30) as opened, ask(opened, text, SqlOptions(masks=masks, strict=strict), declared) as one:
         return [row for batch in one.batches() for row in batch], one.notices, one.columns
 

@@ -11,12 +11,14 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from support.clients.sql_statements import SqlOperator, order
 from support.clusters.registry import running_registry
 
+from logctl.client.admin.offsets import commit_offsets
 from logctl.common.errors import DeadlineExceeded
 from logctl.embedded import Node
 from logctl.services.sql.admin import writer_checks
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.playbook_check import query_rows
 from logctl.services.sql.admin.statements import prepare
+from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint, QueryTotals, offsets_of
 
 
 @pytest.fixture(scope="module")
@@ -120,6 +122,104 @@ def check_stopped_writer(operator: SqlOperator, writer: str) -> None:
     assert "1 record" in operator.sql("SELECT * FROM sums", "--strict", code=1).err
 
 
+def test_an_answer_names_what_its_chain_has_dropped(node, operator):
+    node.create_topic("bills", partitions=1)
+    operator.apply(
+        "CREATE STREAM bills (shop STRING) WITH (KAFKA_TOPIC='bills', VALUE_FORMAT='JSON')",
+        "CREATE STREAM paid AS SELECT * FROM bills",
+        "CREATE TABLE shops AS SELECT shop, COUNT(*) AS n FROM paid GROUP BY shop",
+    )
+    operator.report("PAID", "running", read=9, unmatched=9)
+    operator.report("SHOPS", "running", read=9, written=5, ungrouped=4)
+    assert answer_to(operator, "SELECT * FROM shops", strict=True) == ([], [])
+    unreported = QueryCheckpoint({("bills", 0): PartitionProgress(0)}, "", "", totals=QueryTotals(late=2, mistimed=1))
+    with operator.session() as session:
+        session.cluster.refresh(session.deadline, ["bills"])
+        commit_offsets(session.cluster, {operator.query("PAID").group_id: offsets_of(unreported)}, {}, session.deadline)
+    operator.report("SHOPS", "running", read=9, ungrouped=9)
+    upstream, own = answer_to(operator, "SELECT * FROM shops")[1]
+    assert f"query {operator.query('PAID').id} has skipped 2 late records, 1 record with a wrong time" in upstream
+    assert "9 rows whose GROUP BY value is null" in own
+    assert "2 late records" in operator.sql("SELECT * FROM shops", "--strict", code=1).err
+    assert operator.listed("shops")[0]["ungrouped"] == 9
+
+
+@pytest.fixture(scope="module")
+def carts(node, operator) -> None:
+    for topic in ("carts", "stock", "baskets"):
+        node.create_topic(topic, partitions=1)
+    for topic in ("carts", "stock"):
+        first = b'{"qty": 2, "price": 1.75, "code": 9, "coupon": "A"}'
+        produce(node, topic, (b"k", first, 0), (b"k", b'{"qty": 3, "price": 2.5, "code": 10}', 0))
+    columns = "qty INT, price DOUBLE, code STRING, coupon STRING"
+    operator.apply(
+        f"CREATE STREAM carts (id STRING KEY, {columns}) WITH (KAFKA_TOPIC='carts', VALUE_FORMAT='JSON')",
+        f"CREATE STREAM baskets ({columns}) WITH (KAFKA_TOPIC='carts', VALUE_FORMAT='JSON')",
+        f"CREATE TABLE stock (id STRING PRIMARY KEY, {columns}) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON')",
+    )
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("count(*) FROM carts WHERE coupon NOT IN ('X')", "operator NOT"),
+        ("sum(qty) / count(*) FROM carts", "operator /"),
+        ("CAST(price AS INT) FROM carts", "CAST"),
+        ("coupon || '!' FROM carts", "||"),
+        ("coupon = 'A' FROM carts", "comparison with NULL"),
+        ("max(code) FROM carts", "CODE is VARCHAR"),
+        ("count(*) FROM stock", "latest record of each key"),
+        ("count(*) FROM baskets", "reads topic carts"),
+        ("* FROM carts WHERE qty NOT IN (2)", None),
+        ("price / 3, abs(qty), CAST(qty AS DOUBLE) FROM carts", None),
+        ("qty, random() FROM carts WHERE coupon = 'A'", None),
+        ("qty / 2, ROWTIME FROM carts", None),
+        ("qty / 2, MASK(coupon) FROM carts", None),
+        ("qty FROM stock WHERE id = 'k'", None),
+    ],
+)
+def test_a_hidden_topic_is_named_only_if_its_answer_differs(operator, carts, text, reason):
+    notices = answer_to(operator, f"SELECT {text}")[1]
+    assert ["hides topic" in notice and reason in notice for notice in notices] == ([True] if reason else [])
+
+
+def test_the_topic_and_the_stream_each_have_a_spelling(operator, carts):
+    select = "SELECT sum(qty) / count(*) FROM"
+    refusal = operator.sql(f"{select} carts", "--strict", code=1).err
+    for source, value in (('topic("carts")', 2.5), ('declared("CARTS")', 2)):
+        assert source in refusal
+        assert answer_to(operator, f"{select} {source}", strict=True) == ([(value,)], [])
+    assert 'topic("carts")' in operator.sql("SELECT _timestamp FROM carts", code=2).err
+    assert "no stream or table" in operator.sql(f"{select} declared(nothing)", code=1).err
+    by_path = "SELECT carts._value -> p FROM topic(carts), (SELECT 'qty' AS p) ORDER BY _offset"
+    assert answer_to(operator, by_path)[0] == [("2",), ("3",)]
+
+
+def test_old_avro_records_get_the_default_of_a_new_field(node, operator):
+    node.create_topic("fees", partitions=1)
+    with running_registry() as registry:
+        fields = [{"name": "n", "type": "int"}, {"name": "currency", "type": "string", "default": "EUR"}]
+        old, new = (
+            registry.register("fees-value", {"type": "record", "name": "F", "fields": fields[:n]}) for n in (1, 2)
+        )
+        produce(node, "fees", *[(None, struct.pack(">bIb", 0, old, 2), 0)] * 2500)
+        flags = "--registry", registry.url, "--strict"
+        assert (
+            "sampled"
+            not in operator.sql("CREATE STREAM due WITH (KAFKA_TOPIC='fees', VALUE_FORMAT='AVRO')", *flags).err
+        )
+
+        def counts(source: str, *mask: str) -> dict[str, int]:
+            text = f"SELECT currency AS c, count(*) AS n FROM {source} GROUP BY 1"
+            return {row["c"]: row["n"] for row in operator.sql(text, *flags, *mask, "-o", "json").json["rows"]}
+
+        assert counts("fees") == {"EUR": 2500}
+        produce(node, "fees", (None, struct.pack(">bIb", 0, new, 2) + b"\6USD", 0))
+        for source in ("fees", "due"):
+            assert counts(source) == counts(source, "--mask", "value:$.n") == {"EUR": 2500, "USD": 1}
+        assert list(counts("fees", "--mask", "value:$.currency").values()) == [2501]
+
+
 def test_an_answer_names_a_terminated_writer(node, operator):
     node.create_topic("taps", partitions=1)
     columns = "(n INT) WITH (KAFKA_TOPIC='taps', VALUE_FORMAT='JSON')"
@@ -152,7 +252,7 @@ def test_a_key_is_its_columns_whatever_its_schema_id_or_partition(node, operator
         formats = "KEY_FORMAT='AVRO', VALUE_FORMAT='JSON'"
         columns = "k STRUCT<id INT> PRIMARY KEY, n INT"
         operator.sql(f"CREATE TABLE members ({columns}) WITH (KAFKA_TOPIC='members', {formats})", *flags)
-        queries = [f"SELECT n AS n FROM {source} ORDER BY n" for source in ("members", "latest(members)")]
+        queries = [f"SELECT n AS n FROM {source} ORDER BY n" for source in ("declared(members)", "latest(members)")]
         for query in queries:
             for mask in ((), ("--mask", "key")):
                 answer = operator.sql(query, *flags, *mask).json

@@ -125,11 +125,13 @@ class PullTranslation:
     """The tables of the query must exist in the database. Raises UsageError, and the errors of DuckDB's binder.
 
     `notices`: where a name or operator has DuckDB's meaning. `ksql_names`: the operators and functions that may have
-    another meaning in a query of topics alone."""
+    another meaning in a query of topics alone. `replaces_nulls`: a comparison or a sum in the result is false or 0
+    where that of DuckDB is NULL."""
 
     def __init__(self, database: duckdb.DuckDBPyConnection, text: str) -> None:
         self.notices: dict[str, None] = {}
         self.ksql_names: dict[str, None] = {}
+        self.replaces_nulls = False
         self._database = database
         self._text = text
         self._tree = parsed(database, text)
@@ -214,6 +216,11 @@ class PullTranslation:
             key: self._rendered(child, _Place(groups, aliases, (id(select), key), joins and key == "where_clause"))
             for key, child in select.items()
         }
+        self.replaces_nulls |= any(
+            operator_of(node).upper() in (*_PREDICATES, *(("SUM", "AVG") if groups else ()))
+            for node in nodes_in([select[key] for key in ("select_list", "group_expressions", "having", "modifiers")])
+            if "class" in node
+        )
         for written, item in zip(select["select_list"], rendered["select_list"], strict=True):
             if not written["alias"] and item != written and not _has_class(written, "STAR"):
                 item["alias"] = self._column_name(written)

@@ -18,7 +18,7 @@ _MOST_TEXT_BYTES: Final = 1 << 20
 _PART: Final = rb"""(?:"(?:[^"]|"")*"|'(?:[^']|'')*'|[\w$\x80-\xff]+)"""
 _NAME: Final = rb"%s(?:\s*\.\s*%s)*" % (_PART, _PART)
 _TABLE: Final = re.compile(_NAME)
-_TOPIC_FUNCTIONS: Final = ("topic", "latest")
+_NAME_FUNCTIONS: Final = ("topic", "latest", "declared")
 _CALL: Final = re.compile(rb"%s\s*\(\s*%s\s*\)" % (_PART, _NAME))
 _BARE_TABLE: Final = re.compile(rb"(?i:summarize|describe|desc|show|table|unpivot|pivot\w*)\s+(%s)" % _NAME)
 _ORDERING_FUNCTIONS: Final = ("min", "max", "least", "greatest", "median")
@@ -28,7 +28,7 @@ _PLAIN_JOINS: Final = ("INNER", "LEFT", "RIGHT", "FULL")
 class TableReference(NamedTuple):
     """A name in FROM. `alias`: empty if there is none. `start`: its position in the text, in bytes. `conditions`: terms
     of a WHERE clause that each of its rows in the result satisfies. `is_alone`: no other table is in that FROM.
-    `function`: `topic` or `latest` if the name is the argument of that function, and so is a topic's."""
+    `function`: `topic`, `latest` or `declared` if the name is the argument of that function."""
 
     name: str
     alias: str
@@ -169,7 +169,7 @@ class AdhocSyntax:
         for table in tree.find_all(exp.Table):
             first, name = next(iter(table.parts), table), ".".join(part.name for part in table.parts)
             is_call = isinstance(first, exp.Anonymous) and len(first.expressions) == 1
-            function = name.lower() if is_call and name.lower() in _TOPIC_FUNCTIONS else ""
+            function = name.lower() if is_call and name.lower() in _NAME_FUNCTIONS else ""
             if function:
                 name = ".".join(part.name for part in getattr(first.expressions[0], "parts", first.expressions))
             if function or (isinstance(first, exp.Identifier) and name.lower() not in common_tables):
@@ -207,15 +207,16 @@ def _table_of(node: SyntaxNode, common_tables: frozenset[str]) -> TableReference
         if len(path) == 1 and path[0].lower() in common_tables:
             return None
         return TableReference(".".join(path), node["alias"], node["query_location"])
-    if (function := table_function(node)) not in _TOPIC_FUNCTIONS:
+    if (function := table_function(node)) not in _NAME_FUNCTIONS:
         return None
     match [argument["expression"] for argument in node["function"]["arguments"]]:
         case [{"column_names": path}]:
             return TableReference(".".join(path), node["alias"], node["query_location"], function)
         case [{"literal": {"kind": "STRING", "text": name}}]:
             return TableReference(name, node["alias"], node["query_location"], function)
-    hint = f'write FROM {function}(orders); quote a topic name with special characters: {function}("order-events")'
-    raise UsageError(f"{function}() takes the name of one topic", hint)
+    hint = f'write FROM {function}(orders); quote a name with special characters: {function}("order-events")'
+    noun = "stream or table" if function == "declared" else "topic"
+    raise UsageError(f"{function}() takes the name of one {noun}", hint)
 
 
 def _filtered_tables(node: SyntaxNode) -> Iterator[SyntaxNode]:
@@ -223,7 +224,7 @@ def _filtered_tables(node: SyntaxNode) -> Iterator[SyntaxNode]:
     joins too, because a comparison rejects the nulls that they add."""
     if node["sample"] or node.get("column_name_alias"):
         return
-    if node["type"] == "BASE_TABLE" or table_function(node) == "topic":
+    if node["type"] == "BASE_TABLE" or table_function(node) in ("topic", "declared"):
         yield node
     elif node["type"] == "JOIN" and node["ref_type"] in ("REGULAR", "CROSS") and node["join_type"] in _PLAIN_JOINS:
         yield from _filtered_tables(node["left"])

@@ -26,9 +26,16 @@ def in_duckdb_spelling(text: str, declared: Callable[[str], SqlRelation | None])
     rewritten = pull_query_text(text)
     if rewritten == text:
         return text
+    words = ["", "", *(lexeme.text.lower() for lexeme in lexemes(text)), ""]
     is_ksql = any(
-        lexeme.kind == "backticks" or (lexeme.kind in ("word", "quoted") and declared(lexeme.text.strip('"')))
-        for lexeme in lexemes(text)
+        lexeme.kind == "backticks"
+        or (
+            lexeme.kind in ("word", "quoted")
+            and words[index - 2 : index] not in (["topic", "("], ["latest", "("])
+            and words[index + 1] != "."
+            and declared(lexeme.text.strip('"'))
+        )
+        for index, lexeme in enumerate(lexemes(text), 2)
     )
     return rewritten if is_ksql else text
 
