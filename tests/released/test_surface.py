@@ -24,6 +24,7 @@ ON_PURPOSE: Final = {
     "playbook_facts: cluster: moving": "null in place of a wrong 0 where the cluster does not report reassignments",
     "playbook_facts: topics: size_bytes": "null in place of a wrong 0 where no broker reports sizes",
     "group lag: --patience: default": "30 s as before while the consumer reads its other partitions; else longer",
+    "sql run: --idle-after: default": "3 s as before; longer only where that delays no result and keeps more records",
     "playbook_facts: causes: kind": "more kinds of causes; the released kinds keep their meaning",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
