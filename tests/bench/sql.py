@@ -9,7 +9,8 @@ the paid orders of each customer, and its result is checked. CPU time is that of
   masked       the same command with a masking rule for one field, in turn with the command without the rule
   avro         the same query on the same orders in Avro
   large        the query on ten times the records (one run); the time per record is without the start
-  continuous   the SQL service and Flink's warm JVM, from CREATE TABLE until the committed result is complete
+  continuous   the SQL service and Flink's warm JVM, from CREATE TABLE until the committed result is complete; both
+               write every update
   latency      from producing an order to reading a committed result that includes it, at 1,000 orders a second
 """
 
@@ -87,7 +88,7 @@ GOALS = [
     Goal(AVRO_RATE, AVRO_RATE, 0, at_most=False),
     Goal(LARGE_COST, LARGE_COST, 1.2, at_most=True, ratio=False),
     Goal(LARGE_MEMORY, LARGE_MEMORY, 512, at_most=True, ratio=False),
-    Goal(CONTINUOUS, CONTINUOUS, 1.5, at_most=False),
+    Goal(CONTINUOUS, CONTINUOUS, 1, at_most=False),
     Goal(CONTINUOUS_TIME, CONTINUOUS_TIME, 0, at_most=True),
     Goal(P50, P50, 0, at_most=True),
     Goal(P99, P99, 500, at_most=True, ratio=False),
@@ -220,7 +221,7 @@ class SqlBenchmark:
             for engine, (cpu_s, flags) in engines.items():
                 before_s, began = cpu_s(), time.monotonic()
                 table = self._create_table("order_stream", *flags)
-                self._await_totals(table, expected)
+                assert self._await_totals(table, expected) == sum(n for n, _ in expected.values()), engine
                 if run:
                     self.samples[CONTINUOUS][engine].append(self._options.records / (cpu_s() - before_s))
                     self.samples[CONTINUOUS_TIME][engine].append(time.monotonic() - began)
@@ -247,7 +248,7 @@ class SqlBenchmark:
                     waiting[fields["customer"]].append(due)
                     sent += 1
                 producer.poll(0)
-                for customer, (n, _) in _totals(consumer, 0.005).items():
+                for customer, (n, _) in _updates(consumer, 0.005):
                     times = [waiting[customer].popleft() for _ in range(n - seen[customer])]
                     delays_s += [time.monotonic() - due for due in times if due >= began + LATENCY_WARM_UP_S]
                     seen[customer] = n
@@ -329,18 +330,20 @@ class SqlBenchmark:
         consumer.assign([TopicPartition(table, number, OFFSET_BEGINNING) for number in range(PARTITIONS)])
         return consumer
 
-    def _await_totals(self, table: str, expected: Totals) -> None:
-        found, began = {}, time.monotonic()
+    def _await_totals(self, table: str, expected: Totals) -> int:
+        """Read the table until it is complete, and return the number of its updates."""
+        totals, updates_count, began = {}, 0, time.monotonic()
         with closing(self._consumer(table)) as consumer:
-            while found != expected:
+            while totals != expected:
                 assert time.monotonic() < began + PATIENCE_S, f"the table {table} is incomplete"
-                found |= _totals(consumer, 0.02)
+                totals.update(updates := _updates(consumer, 0.02))
+                updates_count += len(updates)
+        return updates_count
 
 
-def _totals(consumer: Consumer, wait_s: float) -> Totals:
-    """The latest of the results that have arrived."""
+def _updates(consumer: Consumer, wait_s: float) -> list[tuple[str, tuple[int, int]]]:
     results = [(result.key().decode(), json.loads(result.value())) for result in consumer.consume(10_000, wait_s)]
-    return {customer: (value["N"], value["TOTAL"]) for customer, value in results}
+    return [(customer, (value["N"], value["TOTAL"])) for customer, value in results]
 
 
 if __name__ == "__main__":
