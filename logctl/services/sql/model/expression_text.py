@@ -10,6 +10,9 @@ from typing import Final
 
 from logctl.services.sql.model.database import quote_text
 
+ROW_SEED: Final = "_row_seed"
+"""A random text for each row, from which RANDOM and UUID are derived. DuckDB's `try` accepts no volatile function,
+and the text of an operand may be evaluated more than once."""
 _ISOLATION: Final = "try(/*isolated*/"
 _QUOTED_OR_ISOLATION: Final = re.compile(rf"""('[^']*'|"[^"]*")|{re.escape(_ISOLATION)}""")
 _CONSTANT_OR_COLUMN: Final = re.compile(r"""(?:'[^']*')+|(?:\w+\.)?(?:"[^"]*")+""")

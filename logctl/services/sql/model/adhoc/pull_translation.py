@@ -33,7 +33,7 @@ from logctl.services.sql.model.adhoc.syntax_trees import (
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
-from logctl.services.sql.model.expression_text import without_isolation
+from logctl.services.sql.model.expression_text import ROW_SEED, without_isolation
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.aggregate_functions import AGGREGATE_FORMS
 from logctl.services.sql.model.ksql.expression_parser import ExpressionParser, identifier
@@ -365,7 +365,10 @@ class PullTranslation:
         formula = _Formula(node, place)
         tree = ExpressionParser(self._written(node, formula)).expect_expression()
         column_types = {name: self._types[_type_key(each, place)] for name, each in formula.operands.items()}
-        return compile_expression(tree, _OperandScope(column_types))
+        compiled = compile_expression(tree, _OperandScope(column_types))
+        if f"({ROW_SEED} ||" in compiled.sql:
+            raise refusal(tree, "A pull query takes RANDOM() and UUID() from DuckDB, so they cannot stand here.")
+        return compiled
 
     def _leave_to_duckdb(self, formula_root: SyntaxNode, place: _Place, error: UsageError) -> None:
         """Take the innermost operation that KSQL refuses out of the formula."""

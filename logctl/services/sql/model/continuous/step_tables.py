@@ -11,7 +11,7 @@ import duckdb
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.continuous.state_changes import StateChanges
 from logctl.services.sql.model.database import StatementCache
-from logctl.services.sql.model.expression_text import without_isolation
+from logctl.services.sql.model.expression_text import ROW_SEED, without_isolation
 
 # An expression that only names a column cannot fail.
 _COLUMN: Final = re.compile(r'([lr]\d*\.)?("[^"]+"|\w+)')
@@ -80,6 +80,8 @@ def evaluate(
     `condition` rejects are left out, unless they have failed or `keeps_rejected` is set. Planning takes most of a small
     step's time, so the query has no level that it does not need."""
     passes, has_failed, kept = "true", failed_before, ""
+    if any(expression and ROW_SEED in expression.sql for expression in (condition, *expressions.values())):
+        rows = f"(SELECT CAST(uuid() AS VARCHAR) AS {ROW_SEED}, * FROM {rows})"
     if condition is not None:
         rows = f"(SELECT *, {_attempt(condition)} AS _condition FROM {rows})"
         passes, has_failed = "coalesce(_condition.v, false)", f"{failed_before} OR {_has_failed('_condition')}"

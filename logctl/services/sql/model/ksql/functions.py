@@ -8,7 +8,7 @@ from typing import Final, get_args
 from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import AggregateFunction, SqlExpression
-from logctl.services.sql.model.expression_text import filled, once, unless
+from logctl.services.sql.model.expression_text import ROW_SEED, filled, once, unless
 from logctl.services.sql.model.ksql.arithmetic import scaled, unscaled
 from logctl.services.sql.model.ksql.array_functions import ARRAY_FUNCTIONS
 from logctl.services.sql.model.ksql.bytes_functions import BYTES_FUNCTIONS
@@ -16,7 +16,7 @@ from logctl.services.sql.model.ksql.casts import widened
 from logctl.services.sql.model.ksql.expression_parser import LAMBDA_FUNCTIONS
 from logctl.services.sql.model.ksql.former_functions import former_sql
 from logctl.services.sql.model.ksql.json_functions import JSON_FUNCTIONS
-from logctl.services.sql.model.ksql.refusals import refusal, spelling_hint
+from logctl.services.sql.model.ksql.refusals import position_of, refusal, spelling_hint
 from logctl.services.sql.model.ksql.rules import FormerRule, QueryRules
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 from logctl.services.sql.model.ksql.signatures import chosen
@@ -25,8 +25,18 @@ from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
 from logctl.services.sql.model.ksql.type_rules import decimal_digits, decimal_type, family, ksql_type_name
 
 AGGREGATES: Final[tuple[str, ...]] = get_args(AggregateFunction)
-_NOT_DETERMINISTIC: Final = frozenset({"RANDOM", "UUID", "NOW", "UNIX_TIMESTAMP", "UNIX_DATE", "CURRENT_TIMESTAMP"})
-_KSQL_NAMES: Final = {"UPPER": "UCASE", "LOWER": "LCASE", "LENGTH": "LEN", "STRFTIME": "FORMAT_TIMESTAMP"}
+_RANDOM_FUNCTIONS: Final = {
+    "RANDOM": SqlExpression("(CAST(md5_number_lower({0}) >> 11 AS DOUBLE) / 9007199254740992)", "DOUBLE"),
+    "UUID": SqlExpression(r"regexp_replace(md5({0}), '(.{{8}})(.{{4}}).(...).(...)', '\1-\2-4\3-8\4-')", "VARCHAR"),
+}
+_KSQL_NAMES: Final = {
+    "UPPER": "UCASE",
+    "LOWER": "LCASE",
+    "LENGTH": "LEN",
+    "STRFTIME": "FORMAT_TIMESTAMP",
+    "NOW": "UNIX_TIMESTAMP",
+    "CURRENT_TIMESTAMP": "UNIX_TIMESTAMP",
+}
 _EARTH_RADIUS: Final = {
     **dict.fromkeys(("", "km", "kilometer", "kilometers", "kilometre", "kilometres"), "6371"),
     **dict.fromkeys(("mi", "mile", "miles"), "3959"),
@@ -59,9 +69,8 @@ def call_function(
     node: exp.Anonymous, compile_all: Callable[[Sequence[exp.Expr]], list[SqlExpression]], rules: QueryRules
 ) -> SqlExpression:
     name = node.name
-    if name in _NOT_DETERMINISTIC and not (name in FUNCTIONS and node.expressions):
-        message = f"{name}() is not deterministic: a replay of the same records would give another result."
-        raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
+    if name in _RANDOM_FUNCTIONS and not (name in FUNCTIONS and node.expressions):
+        return _random_value(node, rules)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
         hint = (
             "A table function needs the SELECT list of a continuous query without GROUP BY, and cannot stand inside "
@@ -89,6 +98,17 @@ def call_function(
     note = " LITERAL stands for a constant string in single quotes." if "LITERAL" in forms else ""
     message = f"The function {name} does not take the argument types ({given})."
     raise refusal(node, message, f"Write {forms.replace('SAME', 'ANY')}.{note}")
+
+
+def _random_value(node: exp.Anonymous, rules: QueryRules) -> SqlExpression:
+    if node.expressions:
+        raise refusal(node, f"The function {node.name} takes no arguments.", f"Write {node.name}().")
+    if node.find_ancestor(exp.Lambda):
+        hint = "EXPLODE the array, and call the function for each row."
+        raise refusal(node, f"{node.name}() is not supported inside a lambda function.", hint)
+    number = rules.random_calls.setdefault(position_of(node), len(rules.random_calls))
+    template = _RANDOM_FUNCTIONS[node.name]
+    return template._replace(sql=template.sql.format(f"{ROW_SEED} || '{number}'"))
 
 
 def _with_carry(arguments: Sequence[SqlExpression]) -> str:

@@ -71,12 +71,14 @@ _RULES_OF_VERSION_2: Final = (FormerRule.MERGED_UPDATES, FormerRule.SHARED_TIME,
 
 
 class QueryRules:
-    """The rules for planning one statement. `kept`: the former rules that have affected the plan."""
+    """The rules for planning one statement. `kept`: the former rules that have affected the plan.
+    `random_calls`: a number for each call of RANDOM or UUID, by its position in the statement."""
 
     def __init__(self, version: int = QUERY_VERSION) -> None:
         self._version = version
         self.is_first_version = version == FIRST_VERSION
         self.kept: set[FormerRule] = set()
+        self.random_calls: dict[object, int] = {}
         self._functions: set[str] = set()
 
     def keeps(self, rule: FormerRule, function: str = "") -> bool:

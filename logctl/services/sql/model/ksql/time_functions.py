@@ -106,9 +106,9 @@ def _convert_zone(value: SqlExpression, source: SqlExpression, target: SqlExpres
 
 TIME_FUNCTIONS: Final[dict[str, list[Form]]] = {
     "FROM_UNIXTIME": [Form("BIGINT", "TIMESTAMP", "epoch_ms({0})")],
-    "UNIX_TIMESTAMP": [Form("TIMESTAMP", "BIGINT", "epoch_ms({0})")],
+    "UNIX_TIMESTAMP": [Form("TIMESTAMP", "BIGINT", "epoch_ms({0})"), Form("", "BIGINT", "epoch_ms(now())")],
     "FROM_DAYS": [Form("INT", "DATE", _FROM_DAYS)],
-    "UNIX_DATE": [Form("DATE", "INTEGER", _TO_DAYS)],
+    "UNIX_DATE": [Form("DATE", "INTEGER", _TO_DAYS), Form("", "INTEGER", "epoch_ms(now()) // 86400000")],
     "TIMESTAMPTOSTRING": _formatting("BIGINT", "TIMESTAMP", "epoch_ms({0})"),
     "FORMAT_TIMESTAMP": _formatting("TIMESTAMP", "TIMESTAMP", "{0}", "GMT"),
     "FORMAT_DATE": _formatting("DATE", "DATE", "CAST({0} AS TIMESTAMP)"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
 
@@ -10,7 +11,7 @@ from sqlglot import exp
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlExpression, SqlRelation
 from logctl.services.sql.model.database import quote_name
-from logctl.services.sql.model.expression_text import without_isolation
+from logctl.services.sql.model.expression_text import ROW_SEED, without_isolation
 from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.casts import cast_sql, string_literal
 from logctl.services.sql.model.ksql.expressions import compile_expression
@@ -24,7 +25,8 @@ from logctl.services.sql.model.ksql.tokens import repeated_name
 
 
 class _NoColumns:
-    rules = QueryRules()
+    def __init__(self) -> None:
+        self.rules = QueryRules()
 
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if isinstance(node, exp.Column) or is_aggregate(node):
@@ -85,6 +87,8 @@ def _value(node: exp.Expression, type_: str, column: str) -> str:
     if isinstance(node, exp.Struct) and family == "STRUCT":
         return _struct(node, types.struct_fields(type_), column)
     value = compile_expression(node, _NoColumns())
+    if ROW_SEED in value.sql:
+        value = value._replace(sql=f"list_transform(['{secrets.token_hex()}'], lambda {ROW_SEED}: {value.sql})[1]")
     text = string_literal(value)
     if text is not None and (type_ in types.TIME_TYPES or column == "ROWTIME"):
         return time_literal(text, type_, node).sql
