@@ -246,7 +246,7 @@ class _DefinitionDraft:
         if entry.options.engine == "flink":
             from logctl.services.sql.admin.flink_jobs import check_plan
 
-            self._warnings += check_plan(plan)
+            self._warnings += check_plan(plan, entry.options)
         else:
             check_step_limits(plan)
         check_writable(plan.sink)

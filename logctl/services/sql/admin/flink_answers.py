@@ -19,7 +19,7 @@ from logctl.services.sql.admin.masking import masking_rules
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlRelation
 from logctl.services.sql.model.flink.adhoc_query import RECORD_COLUMNS, UNREAD_COLUMNS, AdhocInput, FlinkAdhocQuery
 from logctl.services.sql.model.flink.connection import FlinkConnection
-from logctl.services.sql.model.flink.queries import FlinkProgram, join_warnings, select_program
+from logctl.services.sql.model.flink.queries import FlinkProgram, join_warnings, refuse_idle_wait, select_program
 from logctl.services.sql.model.flink.results import FlinkChangelog
 
 _POLL_S: Final = 0.1
@@ -36,6 +36,7 @@ _UNCOUNTED: Final = (
 def push_answer(session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None) -> SqlAnswer:
     """The start offsets are fixed when this returns."""
     connection, readings = _checked_connection(session, options), {}
+    refuse_idle_wait(options.idle_wait_ms)
     select_program(plan, {}, connection)  # a refusal needs no sample
     for topic in dict.fromkeys(relation.topic for relation in plan.inputs):
         held = topic_ranges(session.cluster, topic, session.deadline)
@@ -47,7 +48,8 @@ def push_answer(session: Session, plan: QueryPlan, options: SqlOptions, limit: i
         notices.append(_WHOLE_TABLE)
     elif options.from_beginning is None:
         notices.append(_FROM_THE_END)
-    run = _FlinkRun(session, select_program(plan, readings, connection), readings, connection, options)
+    program = select_program(plan, readings, connection, merges_updates=options.merges_updates)
+    run = _FlinkRun(session, program, readings, connection, options)
     batches = run.batches(plan.sink.columns, limit)
     return SqlAnswer(plan.sink.columns, batches, notices, on_close=run.close, is_endless=True)
 

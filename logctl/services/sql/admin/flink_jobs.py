@@ -21,6 +21,7 @@ from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition,
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.services.sql.admin.answer import SqlOptions
     from logctl.services.sql.model.flink.sources import TopicReading
 
 _ENDED: Final = ("FINISHED", "CANCELED", "FAILED")
@@ -42,13 +43,21 @@ class FlinkJob(NamedTuple):
         return self.state in _ENDED
 
 
-def check_plan(plan: QueryPlan) -> list[str]:
+def check_plan(plan: QueryPlan, options: SqlOptions) -> list[str]:
     """Return warnings about the plan's meaning on Flink, or raise UsageError if it cannot run. Nothing is sent."""
     from logctl.services.sql.model.flink.connection import FlinkConnection
-    from logctl.services.sql.model.flink.queries import insert_program, join_warnings
+    from logctl.services.sql.model.flink.queries import insert_program, join_warnings, refuse_idle_wait
+    from logctl.services.sql.model.flink.sinks import must_merge_updates
 
+    refuse_idle_wait(options.idle_wait_ms)
     insert_program(plan, {}, FlinkConnection(""), "")
-    return join_warnings(plan)
+    warnings = join_warnings(plan)
+    if must_merge_updates(plan) and not options.merges_updates:
+        warnings.append(
+            f"on Flink, table {plan.sink.name} gets only the last update of each key in a checkpoint; "
+            "if you need every update, leave out --engine flink"
+        )
+    return warnings
 
 
 def required_partitions(plan: QueryPlan) -> int | None:
@@ -69,7 +78,8 @@ def submit_query(session: Session, query: QueryDefinition) -> FlinkJob:
     if job is None or job.has_ended:
         gateway, plan = gateway_of(session), plan_of(query)
         connection = flink_connection(session, gateway.url)
-        program = insert_program(plan, _readings(cluster, query, deadline), connection, query.group_id)
+        readings, is_merging = _readings(cluster, query, deadline), query.is_merging(has_readers=False)
+        program = insert_program(plan, readings, connection, query.group_id, merges_updates=is_merging)
         settings = {**program.settings, "pipeline.name": _JOB_PREFIX + query.id + _name_suffix(cluster, deadline)}
         _abort_orphaned_transactions(cluster, deadline)
         with FlinkSession(gateway, settings, deadline, connection.secrets()) as flink:

@@ -185,6 +185,22 @@ def test_a_job_gives_the_result_of_sqlite(site: Site, events: list[OracleEvent],
     assert site.running_jobs() == []
 
 
+@pytest.mark.parametrize(("name", "group"), [("by_text", "customer"), ("by_number", "amount % 2")])
+def test_an_aggregate_writes_every_update_and_no_tombstone(site: Site, name: str, group: str) -> None:
+    fill(site.address, name, [(b"k", b'{"customer": "ann", "amount": 3, "status": "paid"}')] * 50, retention_ms="-1")
+    fill(site.address, f"{name}_sums".upper(), [], retention_ms="-1")  # not compacted
+    site.on_flink(
+        f"CREATE STREAM {name} (customer STRING, amount INT, status STRING) "
+        f"WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON');"
+        f"CREATE TABLE {name}_sums AS SELECT {group}, COUNT(*) AS n, SUM(amount) AS total FROM {name} "
+        f"WHERE status = 'paid' GROUP BY {group}"
+    )
+    sink, updates = f"{name}_sums".upper(), [{"N": count, "TOTAL": 3 * count} for count in range(1, 51)]
+    settles(lambda: [value and json.loads(value) for _, value in site.committed(sink)][-1:], updates[-1:], PATIENCE_S)
+    site.logctl("query", "terminate", sink, "--yes")
+    assert [value and json.loads(value) for _, value in site.committed(sink)] == updates
+
+
 def test_a_job_with_a_login_is_listed_follows_a_table_and_leaves_nothing_open(site: Site) -> None:
     fill(site.address, "stock", [(b"a", b'{"shelf": 1, "n": 5}'), (b"b", b'{"shelf": 2, "n": 9}')])
     lasting = {"transaction.timeout.ms": 600_000}

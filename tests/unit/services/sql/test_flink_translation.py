@@ -266,3 +266,22 @@ def test_a_join_that_differs_on_flink_runs_with_a_warning(join, remedies):
     assert program(text).statement
     warnings = join_warnings(plan(text))
     assert [remedy for remedy in ("ASOF JOIN", "GRACE PERIOD") if remedy in "".join(warnings)] == remedies
+
+
+@pytest.mark.parametrize(
+    ("select", "must_merge"),
+    [
+        ("n, COUNT(*) FROM s WHERE x > 0 GROUP BY n", False),
+        ("n, COUNT(*) FROM s WHERE n = 1 GROUP BY n", True),
+        ("n, COUNT(*) FROM s GROUP BY n HAVING COUNT(*) > 1", True),
+        ("n, id, COUNT(*) FROM s GROUP BY n, id", True),
+        ("1, COUNT(*) FROM s GROUP BY 1", True),
+        ("id, COUNT(*) FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id", True),
+        ("age, COUNT(*) FROM ages GROUP BY age", True),
+    ],
+)
+def test_updates_are_merged_on_request_or_to_avoid_tombstones(select: str, must_merge: bool) -> None:
+    for is_asked in (False, True):
+        job = insert_program(plan(f"TABLE r AS SELECT {select}"), {}, CONNECTION, "", merges_updates=is_asked)
+        assert ("buffer-flush" in job.definitions[-1]) == (is_asked or must_merge)
+        assert is_asked or must_merge or "table.exec.mini-batch.enabled" not in job.settings

@@ -10,7 +10,7 @@ from logctl.services.sql.model.flink.syntax import unsupported
 TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "QueryPlan": (
         "source", "sink", "outputs", "joins", "where", "group_by", "window", "aggregates", "having", "emit_final",
-        "keeps_empty_groups", "exploded", "sets_timestamps",
+        "keeps_empty_groups", "exploded", "sets_timestamps", "has_partition_time",
     ),
     "SqlRelation": (
         "key_options", "value_options", "is_source", "version",
@@ -21,7 +21,7 @@ TRANSLATED_FIELDS: Final[Mapping[str, Collection[str]]] = {
     "SqlExpression": ("sql", "type", "tree"),
     "StreamJoin": (
         "right", "kind", "left_key", "right_key", "before_ms", "after_ms", "grace_ms", "has_grace", "drops_expired",
-        "is_as_of",
+        "is_as_of", "misses_new_keys",
     ),
     "TimeWindow": ("size_ms", "advance_ms", "grace_ms"),
     "AggregateCall": ("function", "argument", "type", "is_null_without_values", "has_binary_order"),

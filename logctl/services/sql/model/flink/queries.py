@@ -25,7 +25,13 @@ from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.known_parts import refuse_unknown_parts
 from logctl.services.sql.model.flink.ksql_expressions import KsqlTranslator
 from logctl.services.sql.model.flink.results import as_text
-from logctl.services.sql.model.flink.sinks import SINK_TABLE, key_value, sink_definition, sink_values
+from logctl.services.sql.model.flink.sinks import (
+    SINK_TABLE,
+    key_value,
+    must_merge_updates,
+    sink_definition,
+    sink_values,
+)
 from logctl.services.sql.model.flink.sources import KEY_FIELD, VALUE_FIELD, FlinkSource, TopicReading, declared_time_ms
 from logctl.services.sql.model.flink.syntax import cast, epoch_ms, interval, to_stored, unsupported
 from logctl.services.sql.model.ksql import type_rules
@@ -62,7 +68,12 @@ class FlinkProgram(NamedTuple):
 
 
 def insert_program(
-    plan: QueryPlan, readings: Mapping[str, TopicReading], connection: FlinkConnection, transactional_prefix: str
+    plan: QueryPlan,
+    readings: Mapping[str, TopicReading],
+    connection: FlinkConnection,
+    transactional_prefix: str,
+    *,
+    merges_updates: bool = False,
 ) -> FlinkProgram:
     """Writes the result to the sink. `readings`: by topic. Raises UsageError."""
     stages = _QueryStages(plan, readings)
@@ -74,8 +85,15 @@ def insert_program(
         names = ", ".join(f"v{number}" for number in range(len(values)))
         rows = f"{names} FROM (SELECT {time_ms}, {rows}) AS timed(time_ms, {names}) WHERE time_ms >= 0"
     statement = f"INSERT INTO {SINK_TABLE}\nSELECT {rows}"
-    sink = sink_definition(plan.sink, time_ms is not None, transactional_prefix, connection.options())
-    settings = {**stages.settings(), "execution.checkpointing.interval": "1s", "execution.attached": "false"}
+    merges_updates = merges_updates or must_merge_updates(plan)
+    sink = sink_definition(
+        plan.sink, time_ms is not None, transactional_prefix, connection.options(), merges_updates=merges_updates
+    )
+    settings = {
+        **stages.settings(merges_updates),
+        "execution.checkpointing.interval": "1s",
+        "execution.attached": "false",
+    }
     settings["execution.checkpointing.mode"] = "EXACTLY_ONCE"
     return FlinkProgram(settings, [*stages.definitions(connection), sink], statement)
 
@@ -85,15 +103,23 @@ def _sink_time_ms(sink: SqlRelation, outputs: Sequence[str]) -> str:
     return declared_time_ms(outputs[number], sink.columns[number].type, sink.timestamp_format)
 
 
-def select_program(plan: QueryPlan, readings: Mapping[str, TopicReading], connection: FlinkConnection) -> FlinkProgram:
+def select_program(
+    plan: QueryPlan, readings: Mapping[str, TopicReading], connection: FlinkConnection, *, merges_updates: bool = False
+) -> FlinkProgram:
     """Gives the rows that `FlinkChangelog` reads. Raises UsageError."""
     stages = _QueryStages(plan, readings)
     values = [as_text(sql, column.type) for sql, column in zip(stages.outputs(), plan.sink.columns, strict=True)]
     values += stages.identity()
     named = ", ".join(f"{sql} AS c{number}" for number, sql in enumerate(values))
     statement = f"SELECT {named}\nFROM {stages.rows()}"
-    settings = {**stages.settings(), "restart-strategy.type": "none"}
+    settings = {**stages.settings(merges_updates or plan.source.kind == "TABLE"), "restart-strategy.type": "none"}
     return FlinkProgram(settings, stages.definitions(connection), statement)
+
+
+def refuse_idle_wait(idle_wait_ms: int | None) -> None:
+    """Raise UsageError if a query for Flink has set how long it waits for a silent partition."""
+    if idle_wait_ms is not None:
+        raise unsupported("the property 'max.task.idle.ms'", "UNSET the property")
 
 
 def _check_joins(plan: QueryPlan) -> None:
@@ -147,11 +173,11 @@ class _QueryStages:
         self._is_grouped = bool(plan.group_by or plan.aggregates)
         self._translator = KsqlTranslator(self._column)
 
-    def settings(self) -> dict[str, str]:
+    def settings(self, merges_updates: bool) -> dict[str, str]:
         plan = self._plan
         if plan.window is not None:
             return _STREAMING_SETTINGS | ({} if plan.emit_final else _EACH_CHANGE)
-        return _STREAMING_SETTINGS | (_MINI_BATCHES if self._is_grouped and not plan.joins else {})
+        return _STREAMING_SETTINGS | (_MINI_BATCHES if merges_updates and self._is_grouped and not plan.joins else {})
 
     def outputs(self) -> list[str]:
         pairs = zip(self._plan.outputs, self._plan.sink.columns, strict=True)

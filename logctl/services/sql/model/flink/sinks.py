@@ -6,7 +6,9 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from logctl.services.sql.model.continuous.plan import SqlRelation
+from sqlglot import exp
+
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.flink.sources import KEY_FIELD, OWN_PREFIX, check_formats, key_field_type
 from logctl.services.sql.model.flink.syntax import (
     flink_name,
@@ -24,7 +26,26 @@ TRANSACTION_TIMEOUT_MS: Final = 600_000
 """A job that is down for longer loses the results of its last checkpoint. Brokers allow 15 minutes by default."""
 
 
-def sink_definition(sink: SqlRelation, has_time: bool, transactional_prefix: str, connection: Mapping[str, str]) -> str:
+def must_merge_updates(plan: QueryPlan) -> bool:
+    """Return whether the sink needs a buffer. Flink updates a row by deleting and inserting it, unless its planner sees
+    that the record's key is the grouping value. A condition on that value may turn the value into a constant."""
+    if plan.sink.kind != "TABLE" or plan.emit_final:
+        return False
+    if plan.source.kind == "TABLE" or plan.joins or plan.window or plan.having or plan.sets_timestamps:
+        return True
+    group = plan.group_by[0]
+    columns = _column_names(group.tree)
+    is_plain_key = plan.sink.key_format == "KAFKA" and stored_type(group.type) == group.type
+    return not (is_plain_key and columns - _column_names(plan.where.tree if plan.where else None))
+
+
+def _column_names(tree: exp.Expression | None) -> set[str]:
+    return set() if tree is None else {column.name for column in tree.find_all(exp.Column)}
+
+
+def sink_definition(
+    sink: SqlRelation, has_time: bool, transactional_prefix: str, connection: Mapping[str, str], *, merges_updates: bool
+) -> str:
     """The fields are in the order of `sink_values`. Raises UsageError."""
     check_formats(sink)
     if not sink.value_columns:
@@ -38,9 +59,9 @@ def sink_definition(sink: SqlRelation, has_time: bool, transactional_prefix: str
         options |= {"key.format": "raw", "value.fields-include": "EXCEPT_KEY"}
     if sink.kind == "TABLE":
         lines.append(f"PRIMARY KEY ({KEY_FIELD}) NOT ENFORCED")
-        # Flink may update a row by deleting and inserting it. The buffer merges the two; a checkpoint flushes it.
-        options |= {"connector": "upsert-kafka", "sink.buffer-flush.max-rows": "100000"}
-        options["sink.buffer-flush.interval"] = "1h"
+        options["connector"] = "upsert-kafka"
+        if merges_updates:  # each checkpoint flushes the buffer
+            options |= {"sink.buffer-flush.max-rows": "100000", "sink.buffer-flush.interval": "1h"}
     elif sink.key_columns:
         options["key.fields"] = KEY_FIELD
     options |= {
