@@ -8,7 +8,7 @@ from released import streams_member
 from released.archives import opened, unpack, unstarted
 from released.clients import ask_registry, values
 from released.since_f93c5efa import *  # noqa: F403 - the tests, their fixtures and `pytestmark`
-from released.since_f93c5efa import REGISTRY_PORT, SOURCE, carry_out, committed_offset, rows, stored, undo
+from released.since_f93c5efa import REGISTRY_PORT, SOURCE, carry_out, committed_offset, described, rows, stored, undo
 from support.clients.http_status import status_of
 from support.waiting import settles, wait_until
 
@@ -120,6 +120,7 @@ def test_sessions_go_on_from_their_changelog_and_aggregates_from_their_state(sou
     produce(source, "visits", "ann", visitor="ann", page="cart", seen=60_000)
     settles(lambda: last_row("HABITS"), {"PAGES": 2, "NEWEST": [110_000, 60_000], "COUNTS": {"home": 2, "cart": 2}}, 60)
     sessions = "SELECT windowstart, windowend, ARRAY_JOIN(ARRAY_SORT(pages), '+') AS pages FROM trails"
+    sessions += " WHERE visitor = 'ann'"
     settles(lambda: rows(source, sessions), ["10000,110000,cart+cart+home+home"], 60)
 
 
@@ -127,6 +128,26 @@ def test_a_join_restores_both_tables_from_its_changelog(source):
     produce(source, "cities", "oslo", mayor="olga")
     produce(source, "people", "bob", city="rome")
     settles(lambda: rows(source, "SELECT name, mayor FROM mayors ORDER BY 1"), ["ann,olga", "bob,remo"], 60)
+
+
+def test_the_statements_of_the_release_change_nothing(source):
+    script = ";".join(query["statement"] for query in source.json("query", "describe")["queries"])
+    assert not source.json("query", "apply", script)["changed"]
+
+
+def test_a_reader_of_an_aggregate_is_warned_and_gets_every_update_from_then_on(source):
+    assert "only the last update" in str(described(source, "habits")["former_rules"])
+    created = source.run(
+        "sql",
+        "CREATE STREAM updates (visitor STRING KEY, pages BIGINT) WITH (KAFKA_TOPIC='HABITS', VALUE_FORMAT='JSON');"
+        "CREATE STREAM seen AS SELECT * FROM updates",
+    )
+    assert "is of an earlier release and has merged them" in created.err
+    settles(lambda: described(source, "seen")["state"], "running", 60)
+    source("topic", "alter", "HABITS", "--config", "cleanup.policy=delete", "--config", "retention.ms=-1", "-y")
+    visits = (json.dumps({"visitor": "eve", "page": page, "seen": 110_000}) for page in "abc")
+    source("record", "produce", "visits", stdin="\n".join(visits).encode())
+    settles(lambda: [json.loads(row)["PAGES"] for row in values(SOURCE, "HABITS")[-3:]], [1, 2, 3], 60)
 
 
 # -- log directories ---------------------------------------------------------------------------------------------------

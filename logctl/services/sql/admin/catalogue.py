@@ -72,7 +72,8 @@ def apply(
     """Create streams, tables and continuous queries. A definition that exists already is left unchanged.
 
     Accepts CREATE, INSERT INTO ... SELECT and SET, and writes all definitions or none. A DROP must be the only
-    statement. A new query starts at the earliest offsets, unless SET 'auto.offset.reset' = 'latest' comes before it.
+    statement. CREATE OR REPLACE changes a definition, and may delete its results to compute them again.
+    A new query starts at the earliest offsets, unless SET 'auto.offset.reset' = 'latest' comes before it.
     """
     from logctl.services.sql.admin.apply import ApplyStatements
 

@@ -23,7 +23,6 @@ from logctl.services.sql.admin import new_queries
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definition_plans import (
     PlannedStatement,
-    edit_plan,
     observe_jobs,
     sequence_of,
     submit_plan,
@@ -36,9 +35,11 @@ from logctl.services.sql.admin.definition_rules import (
     refuse_unreadable,
 )
 from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.merged_inputs import merge_warnings
 from logctl.services.sql.admin.query_reads import UNASSIGNED, query_conditions
 from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights
 from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.admin.replacement import Replacements
 from logctl.services.sql.admin.sample_checks import SampleChecks
 from logctl.services.sql.admin.schema_checks import (
     precision_warnings,
@@ -49,7 +50,8 @@ from logctl.services.sql.admin.schema_checks import (
 from logctl.services.sql.admin.topic_settings import result_settings, retention_difference, topic_settings
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
-from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, replanned
+from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, former_rules, replanned
+from logctl.services.sql.model.evolution import extends
 from logctl.services.sql.model.formats.rules import check_formats, check_writable, record_parts
 from logctl.services.sql.model.ksql.planning import plan_query
 from logctl.services.sql.model.ksql.relations import declared_relation, is_declared_by
@@ -97,7 +99,7 @@ class CreateDefinitions(NamedTuple):
         statement = self.statements[0].statement
         if isinstance(statement, InsertSelect):
             return f"start a continuous query that writes to {statement.name}"
-        return f"create {statement.kind.lower()} {statement.name}"
+        return f"create {'or replace ' * statement.or_replace}{statement.kind.lower()} {statement.name}"
 
 
 class _DefinitionDraft:
@@ -106,6 +108,7 @@ class _DefinitionDraft:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._definitions = read_definitions(session.cluster, session.deadline)
+        self._replacements = Replacements(session, self._definitions)
         self._latest_type = type_lookup(session)
         self._new_topics: dict[str, CreateTopic] = {}
         self._samples = SampleChecks(session, self._new_topics)
@@ -133,24 +136,33 @@ class _DefinitionDraft:
         plans = [
             *(topic.plan(snapshot) for topic in self._new_topics.values()),
             grant_plan(cluster, [*self._queries, *(query for query, _ in self._repeated)], deadline),
-            edit_plan(DefinitionEdit(tuple(self._relations), tuple(self._queries)), self._definitions),
+            *self._replacements.edit_plans(DefinitionEdit(tuple(self._relations), tuple(self._queries))),
             *(submit_plan(query) for query in (*self._unsubmitted, *self._queries) if query.engine == "flink"),
         ]
-        warnings = [*self._warnings, *new_queries.service_warnings(self._session, self._queries)]
+        warnings = [
+            *self._warnings,
+            *self._replacements.warnings,
+            *new_queries.service_warnings(self._session, self._queries),
+        ]
         return sequence_of(title, plans, self._notes, warnings)
 
     # -- statements ----------------------------------------------------------------------------------------------------
 
     def _declare(self, statement: CreateRelation, options: SqlOptions) -> None:
         existing = self._existing(statement.name)
-        if existing is not None and is_declared_by(existing, statement):
+        if existing is not None and not statement.or_replace and is_declared_by(existing, statement):
             self._keep(existing, statement, is_same=True)
             self._warn_about_newer_schema(existing, statement)
             return
         relation = declared_relation(statement, registry_schemas(self._session))
         if existing is not None:
-            self._keep(existing, statement, is_same=False)
-            return
+            is_same = relation._replace(version=existing.version) == existing
+            if is_same or not statement.or_replace:
+                self._keep(existing, statement, is_same=is_same)
+                return
+            relation = self._replacements.replace_declaration(existing, relation)
+        if relation.kind == "STREAM":
+            self._warnings += merge_warnings(self._definitions, relation, [relation.topic])
         check_name(relation.topic)
         check_formats(relation)
         refuse_union_structs(relation, self._latest_type)
@@ -171,37 +183,42 @@ class _DefinitionDraft:
         kept = f"{label(existing)} keeps its existing columns"
         try:
             if declared_relation(statement, registry_schemas(self._session)).columns != existing.columns:
-                advice = f"to use the latest schema, DROP and CREATE the {existing.kind.lower()}"
+                advice = "to use the latest schema, write CREATE OR REPLACE"
                 self._warnings.append(f"{kept}, which differ from the latest schema in the registry; {advice}")
         except UsageError as error:
             self._warnings.append(f"{kept}, which cannot be compared with the latest schema: {error.message}")
 
     def _create_as(self, entry: CreateStatement, statement: CreateAsSelect) -> None:
         existing = self._existing(statement.name)
-        if existing is not None and statement.name in statement.select.input_names:
+        if existing is not None and statement.name in statement.select.input_names and not statement.or_replace:
             self._keep(existing, statement, is_same=False)
             return
+        if existing is not None and self._same_query(entry, statement):
+            self._keep(existing, statement, is_same=True)
+            return
         plan = self._plan_query(entry, statement)
-        if existing is not None:
-            same = self._same_query(plan, entry.options, is_insert=False, is_tolerant=statement.if_not_exists)
-            self._keep(existing, statement, is_same=same is not None)
+        if existing is not None and not statement.or_replace:
+            self._keep(existing, statement, is_same=False)
             return
         plan = with_input_precision(plan, self._latest_type)
         query = self._new_query(entry, plan)
         is_planned = plan.sink.topic in self._new_topics
-        self._prepare_sink(query, plan, statement.properties)
+        if existing is not None:
+            settings = {name: self._settings_of(name) for name in query.input_topics}
+            query = self._replacements.replace_query(existing, query, settings)
+        self._prepare_sink(query, plan, statement.properties, is_replaced=existing is not None)
         topic = None if is_planned else self._new_topics.get(plan.sink.topic)
         if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
             query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
         self._warnings += self._samples.expiry_warnings(plan, entry.options)
-        self._commit(plan.sink, query)
+        self._commit(query.sink, query)
 
     def _insert_into(self, entry: CreateStatement, statement: InsertSelect) -> None:
         find_relation(self._definitions, statement.name)
-        plan = self._plan_query(entry, statement)
-        if (same := self._same_query(plan, entry.options, is_insert=True, is_tolerant=False)) is not None:
-            self._notes.append(f"query {same.id} already writes the rows of this SELECT to {label(plan.sink)}")
+        if same := self._same_query(entry, statement):
+            self._notes.append(f"query {same.id} already writes the rows of this SELECT to {label(same.sink)}")
             return
+        plan = self._plan_query(entry, statement)
         if plan.sink.topic not in self._new_topics:
             topic = new_queries.existing_topic(self._session, plan.sink.topic)
             new_queries.refuse_reserved_topic(self._session, topic.name, topic)
@@ -219,7 +236,7 @@ class _DefinitionDraft:
             difference = "and no query writes to it" if lacks_query else "with another definition"
             raise AlreadyExists(
                 f"{label(existing)} already exists, {difference}",
-                f"DESCRIBE EXTENDED shows the existing definition; to replace {label(existing)}, DROP it first",
+                "DESCRIBE EXTENDED shows the existing definition; to change it, write CREATE OR REPLACE",
             )
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
@@ -255,14 +272,16 @@ class _DefinitionDraft:
                 registry_schemas(self._session).check_schema_id(part)
         return plan
 
-    def _same_query(
-        self, plan: QueryPlan, options: SqlOptions, *, is_insert: bool, is_tolerant: bool
-    ) -> QueryDefinition | None:
-        """The query with the same plan. A query that never got its Flink job is submitted. `is_tolerant`: the
-        statement has IF NOT EXISTS."""
-        writers = (query for query in self._definitions.writers_of(plan.sink.name) if query.is_insert == is_insert)
-        # By the current rules, so that repeating the statement of an older query changes nothing either.
-        alike = [query for query in writers if _meaning(replanned(query, QueryRules())) == _meaning(plan)]
+    def _same_query(self, entry: CreateStatement, statement: CreateAsSelect | InsertSelect) -> QueryDefinition | None:
+        """Return the query that runs the statement already. A query that never got its Flink job is submitted."""
+        new_queries.refuse_copy_under_masks(self._session, entry.options)
+        options, is_insert = entry.options, isinstance(statement, InsertSelect)
+        is_tolerant = isinstance(statement, CreateAsSelect) and statement.if_not_exists
+        writers = (query for query in self._definitions.writers_of(statement.name) if query.is_insert == is_insert)
+        alike = [query for query in writers if _has_meaning(query, entry.text)]
+        if isinstance(statement, CreateAsSelect) and statement.or_replace:
+            alike = [query for query in alike if self._is_up_to_date(query, options)]
+        remedy = "terminate the query first" if is_insert else "write CREATE OR REPLACE"
         query = min(alike, key=lambda query: query.engine != options.engine, default=None)
         if query is None:
             return None
@@ -271,12 +290,14 @@ class _DefinitionDraft:
                 f"query {query.id} already runs this statement on the SQL engine '{query.engine}', "
                 f"not on '{options.engine}'"
             )
-            removal = "terminate the query" if is_insert else f"DROP {label(plan.sink)}"
             hint = (
                 f"to leave the existing query as it is, use --engine {query.engine}; "
-                f"to run the statement with --engine {options.engine}, {removal} first"
+                f"to run the statement with --engine {options.engine}, {remedy}"
             )
             self._object(problem, hint, is_tolerant)
+        elif not _has_options(query, options):
+            problem = f"query {query.id} already runs this statement with other SET properties"
+            self._object(problem, f"`logctl sql query describe` shows them; to change them, {remedy}", is_tolerant)
         elif query not in (*self._queries, *self._unsubmitted):
             is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
             if is_unsubmitted and not observe_jobs(self._session, (query.id,)).states:
@@ -284,6 +305,18 @@ class _DefinitionDraft:
             else:
                 self._repeated.append((query, is_tolerant))
         return query
+
+    def _is_up_to_date(self, query: QueryDefinition, options: SqlOptions) -> bool:
+        """Return whether a new query with the same statement would write the same results."""
+        inputs = tuple(find_relation(self._definitions, relation.name) for relation in query.inputs)
+        return (
+            query.engine == options.engine
+            and _has_options(query, options)
+            and not former_rules(query)
+            and self._replacements.emptied_topics.isdisjoint(query.input_topics)
+            and all(map(extends, inputs, query.inputs))
+            and replanned(query._replace(inputs=inputs), QueryRules()).sink.columns == query.sink.columns
+        )
 
     def _check_repeated_queries(self) -> None:
         """A lost Flink job is not submitted again unasked: the new job would write its results a second time."""
@@ -316,12 +349,15 @@ class _DefinitionDraft:
                 f"{label(plan.source)} is read from its beginning: auto.offset.reset 'latest' applies only to streams"
             )
         self._warnings += precision_warnings(plan, self._latest_type)
+        if plan.source.kind == "STREAM":
+            self._warnings += merge_warnings(self._definitions, plan.sink, names)
+        kept = {name: topic for name, topic in topics.items() if name not in self._replacements.emptied_topics}
         query = QueryDefinition(
             new_queries.new_query_id(plan.sink, isinstance(entry.statement, InsertSelect)),
             entry.text,
             plan.inputs,
             plan.sink,
-            new_queries.start_offsets(session, plan.inputs, topics, from_end=from_end),
+            new_queries.start_offsets(session, plan.inputs, kept, from_end=from_end),
             new_queries.topic_ids(topics),
             cast(QueryEngine, entry.options.engine),
             created_ms=now_ms(),
@@ -334,7 +370,9 @@ class _DefinitionDraft:
 
     # -- topics --------------------------------------------------------------------------------------------------------
 
-    def _prepare_sink(self, query: QueryDefinition, plan: QueryPlan, properties: WithProperties) -> None:
+    def _prepare_sink(
+        self, query: QueryDefinition, plan: QueryPlan, properties: WithProperties, *, is_replaced: bool
+    ) -> None:
         """A new topic has the partitions, the replicas and some settings of the source's topic."""
         name, source = plan.sink.topic, plan.source.topic
         check_name(name)
@@ -342,7 +380,7 @@ class _DefinitionDraft:
         if query.engine == "flink":
             properties = _with_flink_partitions(plan, properties)
         if self._use_topic(plan.sink, properties):
-            if name not in self._new_topics:
+            if name not in self._new_topics and not is_replaced:
                 self._warn_about_used_topic(plan.sink, new_queries.existing_topic(self._session, name))
             return
         partitions, replicas = self._shape(source) or (None, None)
@@ -400,7 +438,12 @@ class _DefinitionDraft:
         session = self._session
         partitions = [(topic.name, partition.number) for partition in topic.partitions]
         if any(end > first for first, end in ranges(session.cluster, partitions, False, session.deadline).values()):
-            self._warnings.append(f"topic {topic.name} already holds records, which will become part of {label(sink)}")
+            effect = "will be there twice" if sink.kind == "STREAM" else "stay as stale rows unless their key recurs"
+            self._warnings.append(
+                f"topic {topic.name} already holds records, which will become part of {label(sink)}, so the results "
+                f"of an earlier query {effect}; change a query with CREATE OR REPLACE instead of DROP, or start afresh "
+                f"after DROP {sink.kind} ... DELETE TOPIC"
+            )
         if sink.window_retention_ms is not None:
             self._warnings.append(
                 f"topic {topic.name} keeps its own settings, so RETENTION limits only what pull queries return"
@@ -429,6 +472,21 @@ def _with_flink_partitions(plan: QueryPlan, properties: WithProperties) -> WithP
             "leave out PARTITIONS",
         )
     return replace(properties, partitions=required or properties.partitions)
+
+
+def _has_options(query: QueryDefinition, options: SqlOptions) -> bool:
+    merges_updates = options.merges_updates and replanned(query, QueryRules()).can_merge_updates
+    return (query.merges_updates, query.idle_wait_ms) == (merges_updates, options.idle_wait_ms)
+
+
+def _has_meaning(query: QueryDefinition, text: str) -> bool:
+    """Return whether the text gives the query's plan. Both are planned by the current rules over the query's own
+    relations, so that a script can be repeated after an upgrade, and after an input has gained a column."""
+    try:
+        stored, given = (replanned(query._replace(statement=each), QueryRules()) for each in (query.statement, text))
+    except UsageError:
+        return False
+    return bool(_meaning(stored) == _meaning(given))
 
 
 def _meaning(part: Any) -> Any:

@@ -10,6 +10,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import check_write_rights
 from logctl.common.errors import DeadlineExceeded, LogctlError, StalePlan, Unreachable
@@ -29,6 +30,7 @@ from logctl.services.sql.admin.definition_rules import (
 )
 from logctl.services.sql.admin.definition_store import WRITER_ID, read_definitions, update_definitions
 from logctl.services.sql.admin.query_rights import refuse_author_without_rights, revoke_unused
+from logctl.services.sql.admin.result_deletion import delete_results
 from logctl.services.sql.model.definitions import (
     DEFINITIONS_TOPIC,
     QueryDefinition,
@@ -36,6 +38,7 @@ from logctl.services.sql.model.definitions import (
     query_from,
     query_record,
 )
+from logctl.wire.special_timestamps import EARLIEST
 
 _NEW_TOPIC_WAIT_S: Final = 3.0
 _REPEAT: Final = "check the SQL definitions with SHOW STREAMS, SHOW TABLES or SHOW QUERIES, and repeat the command"
@@ -77,6 +80,11 @@ def _edit(session: Session, arguments: EditArguments, dry: bool) -> Outcomes:
         **{relation_resource(old): f"dropped {label(old)}" for old in edit.dropped_relations},
         **{relation_resource(new): f"created {label(new)} on topic {new.topic}" for new in edit.new_relations},
         **{Resource(QUERY, query.id): f"created query {query.id}" for query in edit.new_queries},
+        **{relation_resource(old): f"replaced {label(old)}" for old in edit.replaced_relations},
+        **{
+            Resource(QUERY, old.id): f"changed query {old.id}, which keeps its positions"
+            for old in edit.replaced_queries
+        },
     }
 
     def write() -> None:
@@ -91,7 +99,7 @@ def _edit(session: Session, arguments: EditArguments, dry: bool) -> Outcomes:
 
 
 def _with_topic_ids(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> QueryDefinition:
-    """An input topic that the plan itself has created had no id yet, and starts at offset 0. Raises StalePlan."""
+    """Add the ids and first offsets of the inputs that the plan itself has created or emptied. Raises StalePlan."""
     names = (*query.input_topics, query.sink.topic)
     patience, backoff = deadline.at_most(_NEW_TOPIC_WAIT_S), Backoff(0.01)
     while True:
@@ -108,7 +116,11 @@ def _with_topic_ids(cluster: Cluster, query: QueryDefinition, deadline: Deadline
     for name, planned in query.topic_ids.items():
         if name in query.input_topics and ids.get(name) != planned:
             raise StalePlan(f"topic {name} has been deleted and created again since this change was planned", _REPEAT)
-    firsts = {name: (0,) * len(topics[name].partitions) for name in query.input_topics}
+    numbers = {name: range(len(topics[name].partitions)) for name in query.input_topics}
+    unset = [name for name in numbers if name not in query.start_offsets]
+    emptied = {(name, number): EARLIEST for name in unset if name in query.topic_ids for number in numbers[name]}
+    starts = list_offsets(cluster, emptied, False, deadline) if emptied else {}
+    firsts = {name: tuple(starts.get((name, number), 0) for number in numbers[name]) for name in unset}
     return query._replace(topic_ids=ids, start_offsets={**firsts, **query.start_offsets})
 
 
@@ -163,6 +175,7 @@ def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outco
 
 
 ACTIONS: Final = {
+    "delete_results": delete_results,
     "edit": _edit,
     "pause": partial(_set_paused, True),
     "resume": partial(_set_paused, False),

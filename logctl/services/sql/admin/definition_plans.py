@@ -78,7 +78,7 @@ def relation_state(relation: SqlRelation) -> dict[str, Any]:
 
 
 def query_state(query: QueryDefinition) -> dict[str, Any]:
-    """The part of the observed state that never changes."""
+    """Return the observed state without the pause."""
     return {"statement": " ".join(query.statement.split()), "engine": query.engine}
 
 
@@ -102,13 +102,13 @@ def edit_plan(edit: DefinitionEdit, definitions: SqlDefinitions) -> Plan:
     changes = (
         *(Change(Resource(QUERY, name), _identity(definitions, name), None) for name in edit.terminated_queries),
         *(Change(relation_resource(old), relation_state(old), None) for old in edit.dropped_relations),
-        *(Change(relation_resource(new), None, relation_state(new)) for new in edit.new_relations),
-        *(Change(Resource(QUERY, query.id), None, query_state(query)) for query in edit.new_queries),
+        *(_relation_change(edit.old_relation(new), new) for new in edit.new_relations),
+        *(_query_change(edit.old_query(query), query) for query in edit.new_queries),
     )
     if not changes:
         return Plan("")
     undo = None
-    if not edit.terminated_queries:
+    if not (edit.terminated_queries or edit.replaced_relations):
         back = DefinitionEdit(
             edit.dropped_relations, (), edit.new_relations[::-1], tuple(query.id for query in edit.new_queries)
         )
@@ -118,20 +118,41 @@ def edit_plan(edit: DefinitionEdit, definitions: SqlDefinitions) -> Plan:
     return Plan("", changes, (step,), wants=SnapshotRequest(resources=resources))
 
 
+def _relation_change(old: SqlRelation | None, new: SqlRelation) -> Change:
+    if old is None:
+        return Change(relation_resource(new), None, relation_state(new))
+    before, after = relation_state(old), relation_state(new)
+    return Change(relation_resource(new), dict.fromkeys(after) | before, dict.fromkeys(before) | after)
+
+
+def _query_change(old: QueryDefinition | None, new: QueryDefinition) -> Change:
+    return Change(Resource(QUERY, new.id), None if old is None else query_state(old), query_state(new))
+
+
 def _identity(definitions: SqlDefinitions, query_id: str) -> dict[str, Any]:
     return query_state(definitions.queries[query_id]) if query_id in definitions.queries else _UNREADABLE
 
 
 def _risk(edit: DefinitionEdit) -> Risk:
-    return Risk.DESTRUCTIVE if edit.terminated_queries else Risk.DISRUPTIVE if edit.dropped_relations else Risk.SAFE
+    if edit.terminated_queries:
+        return Risk.DESTRUCTIVE
+    return Risk.DISRUPTIVE if edit.dropped_relations or edit.replaced_relations else Risk.SAFE
 
 
 def _sentence(edit: DefinitionEdit) -> str:
     parts = (
         *(f"terminate query {query_id} and delete its state" for query_id in edit.terminated_queries),
         *(f"drop {label(relation)}" for relation in edit.dropped_relations),
-        *(f"create {label(relation)} on topic {relation.topic}" for relation in edit.new_relations),
-        *(f"start query {query.id}" for query in edit.new_queries),
+        *(
+            f"{'replace' if edit.old_relation(new) else 'create'} {label(new)} on topic {new.topic}"
+            for new in edit.new_relations
+        ),
+        *(
+            f"continue query {query.id} at its positions with the new statement"
+            if edit.old_query(query)
+            else f"start query {query.id}"
+            for query in edit.new_queries
+        ),
     )
     return ", ".join(parts)
 

@@ -5,9 +5,10 @@ A statement is checked when it is planned, and again under the writer's fence: o
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
-from typing import Any, Final, NamedTuple, TypedDict
+from operator import attrgetter
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.wording import listed
 from logctl.client.names import near_names
@@ -27,6 +28,7 @@ from logctl.services.sql.model.definitions import (
     relation_record,
     retirement_record,
 )
+from logctl.services.sql.model.evolution import extends
 
 DefinitionRecord = tuple[bytes, bytes | None]
 _NO_RELATION_HINT: Final = (
@@ -40,15 +42,20 @@ class EditArguments(TypedDict):
     new_queries: list[dict[str, Any]]
     dropped_relations: list[dict[str, Any]]
     terminated_queries: list[str]
+    replaced_relations: NotRequired[list[dict[str, Any]]]
+    replaced_queries: NotRequired[list[dict[str, Any]]]
 
 
 class DefinitionEdit(NamedTuple):
-    """What one transaction changes. Removals come before additions."""
+    """What one transaction changes. Removals come before additions. `replaced_relations`, `replaced_queries`: the
+    definitions that new definitions with the same name or id overwrite."""
 
     new_relations: tuple[SqlRelation, ...] = ()
     new_queries: tuple[QueryDefinition, ...] = ()
     dropped_relations: tuple[SqlRelation, ...] = ()
     terminated_queries: tuple[str, ...] = ()
+    replaced_relations: tuple[SqlRelation, ...] = ()
+    replaced_queries: tuple[QueryDefinition, ...] = ()
 
     def arguments(self) -> EditArguments:
         return {
@@ -56,6 +63,8 @@ class DefinitionEdit(NamedTuple):
             "new_queries": [query_document(query) for query in self.new_queries],
             "dropped_relations": [relation_document(relation) for relation in self.dropped_relations],
             "terminated_queries": list(self.terminated_queries),
+            "replaced_relations": [relation_document(relation) for relation in self.replaced_relations],
+            "replaced_queries": [query_document(query) for query in self.replaced_queries],
         }
 
     @classmethod
@@ -65,7 +74,15 @@ class DefinitionEdit(NamedTuple):
             tuple(map(query_from, arguments["new_queries"])),
             tuple(map(relation_from, arguments["dropped_relations"])),
             tuple(map(str, arguments["terminated_queries"])),
+            tuple(map(relation_from, arguments.get("replaced_relations", ()))),
+            tuple(map(query_from, arguments.get("replaced_queries", ()))),
         )
+
+    def old_relation(self, new: SqlRelation) -> SqlRelation | None:
+        return next((old for old in self.replaced_relations if old.name == new.name), None)
+
+    def old_query(self, new: QueryDefinition) -> QueryDefinition | None:
+        return next((old for old in self.replaced_queries if old.id == new.id), None)
 
 
 def label(relation: SqlRelation) -> str:
@@ -76,13 +93,18 @@ def label(relation: SqlRelation) -> str:
 def apply_edit(definitions: SqlDefinitions, edit: DefinitionEdit) -> list[DefinitionRecord]:
     """Change `definitions`, and return the records of the change. Parts that are in place already give no record.
     Raises OperationFailed or StalePlan for an edit that breaks a rule; `definitions` is of no use then."""
-    if edit.new_queries and all(query.id in definitions.queries for query in edit.new_queries):
+    if edit.new_queries and all(_is_stored(definitions, query) for query in edit.new_queries):
         return []  # the transaction has been committed before
     records = []
     for record in chain(_removals(definitions, edit), _additions(definitions, edit)):
         definitions.apply(*record)  # the next record is checked against this one
         records.append(record)
     return records
+
+
+def _is_stored(definitions: SqlDefinitions, query: QueryDefinition) -> bool:
+    identity = attrgetter("statement", "inputs", "sink", "version", "idle_wait_ms")
+    return query.id in definitions.queries and identity(definitions.queries[query.id]) == identity(query)
 
 
 def _removals(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[DefinitionRecord]:
@@ -104,13 +126,43 @@ def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[De
     for relation in edit.new_relations:
         refuse_unreadable(definitions, RELATION_PREFIX + relation.name)
         existing = definitions.relations.get(relation.name)
-        if existing is None:
+        old = edit.old_relation(relation)
+        if old is not None and existing not in (old, relation):
+            raise _stale(f"{label(old)} has been dropped or replaced")
+        if existing is None or old is not None:
             yield relation_record(relation)
         elif existing != relation or relation.name in sinks:
             raise _stale(f"{label(existing)} has been created")
     for query in edit.new_queries:
         _check_query(definitions, query)
+        if (replaced := edit.old_query(query)) is not None:
+            if not _is_stored(definitions, replaced):
+                raise _stale(f"query {query.id} has been replaced")
+            query = query._replace(is_paused=definitions.queries[query.id].is_paused)
         yield query_record(query)
+    for old in edit.replaced_relations:
+        _check_users(definitions, definitions.relations[old.name])
+
+
+def _check_users(definitions: SqlDefinitions, relation: SqlRelation) -> None:
+    """Raise OperationFailed if a query cannot go on with its earlier definition of the relation."""
+    users = [
+        query
+        for query in definitions.queries.values()
+        if any(used.name == relation.name and not extends(relation, used) for used in (*query.inputs, query.sink))
+    ]
+    refuse_users(f"{label(relation)} can only gain columns while other queries use it", users)
+
+
+def refuse_users(problem: str, users: Sequence[QueryDefinition]) -> None:
+    """Raise OperationFailed, with the way past them, if there are queries that prevent a replacement."""
+    ways = []
+    if inserts := [query.id for query in users if query.is_insert]:
+        ways.append(f"first run `logctl sql query terminate {' '.join(inserts)}`")
+    if results := [label(query.sink) for query in users if not query.is_insert]:
+        ways.append(f"after this statement, in the same command, also CREATE OR REPLACE {', '.join(results)}")
+    if ways:
+        raise OperationFailed(f"{problem}: {listed([query.id for query in users], 5)}", "; ".join(ways))
 
 
 def _stale(event: str) -> StalePlan:
@@ -152,15 +204,15 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
     if query.id in definitions.retired_ids:
         raise _stale(f"query {query.id} has been created and terminated")
     for relation in (*query.inputs, query.sink):
-        if definitions.relations.get(relation.name) != relation:
-            raise _stale(f"{label(relation)} has been dropped")
+        if relation.name not in definitions.relations or not extends(definitions.relations[relation.name], relation):
+            raise _stale(f"{label(relation)} has been dropped or replaced")
     if cycle := find_cycle(definitions.queries.values(), query):
         raise OperationFailed(
             f"the query would read its own results: topic {' -> '.join(cycle)}",
             "write the results to a topic that the query does not read, directly or through other queries",
         )
     for other in definitions.queries.values():
-        if other.sink.topic != query.sink.topic:
+        if other.sink.topic != query.sink.topic or other.id == query.id:
             continue
         if (other.statement, other.inputs, other.sink) == (query.statement, query.inputs, query.sink):
             raise OperationFailed(

@@ -9,17 +9,18 @@ between, the write is refused and the writer begins again. So each write was dec
 
 from __future__ import annotations
 
+import json
 import random
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, SqlDefinitions
-from logctl.services.sql.model.status import BROKER_TIME, STATUS_TOPIC, QueryStatus, parse_status
+from logctl.services.sql.model.status import BROKER_TIME, STALE_AFTER_MS, STATUS_TOPIC, QueryStatus, parse_status
 from logctl.wire import errors
 from logctl.wire.records import Record
 
@@ -51,6 +52,14 @@ def read_statuses(cluster: Cluster, deadline: Deadline, since_ms: int | None = N
         for record in latest.values()
         if (status := parse_status(record.value))
     }
+
+
+def has_earlier_reporter(cluster: Cluster, deadline: Deadline) -> bool:
+    """Return whether the newest status is from a running service of release 0.4.0 or earlier, which lacks a field."""
+    start = Position(PositionKind.TIME, now_ms() - STALE_AFTER_MS)
+    values = [record.value for record in _committed_records(cluster, STATUS_TOPIC, deadline, start) if record.value]
+    status = parse_status(values[-1]) if values else None
+    return status is not None and status.state != "stopped" and "ungrouped" not in json.loads(values[-1])
 
 
 def _committed_records(

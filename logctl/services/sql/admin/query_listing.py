@@ -64,6 +64,8 @@ class DescribedQuery(ListedQuery):
     watermark_ms: int | None
     advice: Annotated[str | None, "how to fix the query's problem"]
     positions: list[ListedQueryPosition]
+    merges_updates: Annotated[bool, "whether the query was created with 'cache.max.bytes.buffering' above 0"]
+    idle_wait_ms: Annotated[int | None, "the 'max.task.idle.ms' with which the query was created"]
     former_rules: Annotated[
         list[str], "where the query, which an earlier release defined, differs from a new definition with the same text"
     ]
@@ -101,6 +103,8 @@ def _headline(item: Mapping[str, Any]) -> str:
         "rows skipped for a null GROUP BY value": item["ungrouped"] and count_text(item["ungrouped"]),
         "records left out for a wrong time": item["mistimed"] and count_text(item["mistimed"]),
         "last dropped record": time_text(item["last_drop_ms"]),
+        "updates": "merged, as cache.max.bytes.buffering asked" if item["merges_updates"] else None,
+        "max.task.idle.ms": None if item["idle_wait_ms"] is None else str(item["idle_wait_ms"]),
         "changelog": _changelog_text(item),
         "changelog problem": item["changelog_problem"],
         "watermark": time_text(item["watermark_ms"]),
@@ -179,6 +183,8 @@ DESCRIBED_QUERIES: Final = Listing(
             plain("LATE-ADVICE", "late_advice"),
             *_LATER_COUNTS,
             moment("LAST-DROP", "last_drop_ms"),
+            plain("MERGES-UPDATES", "merges_updates"),
+            plain("IDLE-WAIT-MS", "idle_wait_ms", number=True),
         ),
     ),
     OfCluster,

@@ -18,7 +18,7 @@ from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules, plan_of
-from logctl.services.sql.model.status import STALE_AFTER_MS, QueryStatus, skip_advice
+from logctl.services.sql.model.status import EARLIER_SERVICE, STALE_AFTER_MS, UPGRADE_SERVICE, QueryStatus, skip_advice
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -76,6 +76,8 @@ def _unknown(error: LogctlError) -> QueryCondition:
 
 def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms: int) -> QueryCondition:
     """Pure. A failure stays visible after its service has gone."""
+    if status and f"the record has format version {query.version}," in (status.problem or ""):
+        status = status._replace(problem=EARLIER_SERVICE, advice=UPGRADE_SERVICE)
     if status is None or status.is_stale(now_ms):
         if query.is_paused:
             return QueryCondition("paused", status=status)
@@ -223,6 +225,8 @@ def _item(
         "watermark_ms": status.watermark_ms if status else None,
         "advice": condition.advice,
         "positions": [cast(ListedQueryPosition, position._asdict()) for position in positions or ()],
+        "merges_updates": query.merges_updates,
+        "idle_wait_ms": query.idle_wait_ms,
         "former_rules": _former_rules(query),
         "late_advice": _late_advice(query) if status and status.late else None,
         "last_drop_ms": status.last_drop_ms if status else None,

@@ -85,7 +85,9 @@ def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefi
         message = f"no continuous query may use topic {reserved[0]}, whose name is reserved for the state of a query"
         raise Declined(message, "name another topic")
     allowed = topic_operations(cluster, sorted({topic for _, topic in rights}), deadline)
-    if lacking := [(operation, topic) for operation, topic in rights if _lacks(allowed.get(topic, -1), operation)]:
+    if lacking := [
+        (operation, topic) for operation, topic in rights if lacks_operation(allowed.get(topic, -1), operation)
+    ]:
         named = ", ".join(f"{operation.title()} on topic {topic}" for operation, topic in lacking)
         raise AccessDenied(
             f"the author of a continuous query needs the rights that the query uses, and this login lacks {named}",
@@ -93,7 +95,7 @@ def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefi
         )
 
 
-def _lacks(authorized_operations: int, operation: str) -> bool:
+def lacks_operation(authorized_operations: int, operation: str) -> bool:
     """A negative value means that the broker has not reported the operations."""
     return authorized_operations >= 0 and not authorized_operations >> code_of("operation", operation) & 1
 
@@ -248,7 +250,7 @@ def _knows_service(cluster: Cluster, rules: Iterable[Rule], deadline: Deadline) 
 def _may_alter_acls(cluster: Cluster, deadline: Deadline) -> bool:
 
     try:
-        return not _lacks(cluster_operations(cluster, deadline), "alter")
+        return not lacks_operation(cluster_operations(cluster, deadline), "alter")
     except OperationFailed:  # before Apache Kafka 2.8; the step will show
         return True
 

@@ -35,8 +35,8 @@ _Value = TypeVar("_Value")
 
 
 class QueryDefinition(NamedTuple):
-    """A continuous query. Only `is_paused` and `flink_job_id` ever change under one `id`, and no later query gets the
-    same `id`. An id consists of ASCII letters, digits and underscores.
+    """A continuous query. Under one `id` only `is_paused` and `flink_job_id` change, and the statement of a stream
+    without state. No later query gets the same `id`, which consists of ASCII letters, digits and underscores.
 
     `inputs` and `sink` are the relations as they were when the query was created. `start_offsets`: for each input
     topic, the first offset of each partition; a partition that was added later starts at 0. `topic_ids`: the ids of

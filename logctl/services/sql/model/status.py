@@ -20,6 +20,10 @@ BROKER_TIME: Final = {"message.timestamp.type": "LogAppendTime"}
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
 GROUP_PREFIX: Final = "logctl-sql-"
+EARLIER_SERVICE: Final = (
+    "the SQL service is of an earlier release, which cannot run the queries that this logctl defines"
+)
+UPGRADE_SERVICE: Final = "upgrade logctl for every instance of the SQL service, and restart the instances"
 _VERSION: Final = 1
 
 QueryState = Literal["starting", "rebuilding", "running", "waiting", "paused", "failed", "stopped"]

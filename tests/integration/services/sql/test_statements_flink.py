@@ -90,3 +90,11 @@ def test_a_repeated_statement_names_a_lost_job_and_another_engine(operator, jobs
 def test_without_a_gateway_nothing_is_created(operator) -> None:
     operator.run("query", "apply", f"{ORDERS}; {LARGE}", "--engine", "flink", code=2)
     assert (operator.topics(), operator.definitions().relations) == ({"orders"}, {})
+
+
+def test_a_replacement_stops_the_old_job_and_a_wait_is_refused(operator, jobs) -> None:
+    operator.sql(f"{ORDERS}; {LARGE}", "--engine", "flink")
+    other = LARGE.replace("CREATE", "CREATE OR REPLACE").replace("> 4", "> 5")
+    assert "UNSET" in operator.sql(f"SET 'max.task.idle.ms' = '1'; {other}", "--engine", "flink", code=2).err
+    operator.sql(other, "--engine", "flink", "-y")
+    assert [job.state for job in jobs.values()] == ["CANCELED", "RUNNING"]

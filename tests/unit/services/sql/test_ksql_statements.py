@@ -60,7 +60,7 @@ def test_a_statement_is_parsed(text, expected):
         ("SET 'max.task.idle.ms' = '-1'", "a BIGINT of 0 or more"),
         (f"SET 'max.task.idle.ms' = '{1 << 63}'", "a BIGINT of 0 or more"),
         ("SET 'cache.max.bytes.buffering' = '10MB'", "a BIGINT of 0 or more"),
-        ("CREATE OR REPLACE STREAM s AS SELECT * FROM t", "CREATE OR REPLACE is not"),
+        ("CREATE OR REPLACE STREAM IF NOT EXISTS s AS SELECT * FROM t", "contradict each other"),
         ("CREATE SOURCE CONNECTOR c WITH ('a'='b')", "CREATE SOURCE CONNECTOR is not"),
         ("PRINT 'orders' INTERVAL 0", "at least 1"),
         ("PRINT orders LIMIT 1 FROM BEGINNING", "the end of the statement"),

@@ -37,7 +37,6 @@ _STATEMENTS: Final = (
 )
 _HEADERS_TYPE: Final = 'STRUCT("KEY" VARCHAR, "VALUE" BLOB)[]'
 _CONNECTORS: Final = "Manage connectors with `logctl connector`."
-_REDEFINE: Final = "To change a stream or table, drop it, then create it again."
 _FUNCTIONS: Final = "docs/reference/ksql.md lists the supported SQL functions."
 _VARIABLES: Final = "Write values directly in the SQL statement, without variables."
 _TYPES: Final = "Write the full SQL data type in each column definition, instead of a custom type's name."
@@ -49,7 +48,6 @@ _OPTIONS: Final = {
 }
 _PROPERTIES: Final = f"SET and UNSET accept only the properties {', '.join(map(repr, _OPTIONS))}."
 _UNSUPPORTED: Final = {
-    "CREATE OR REPLACE": _REDEFINE,
     "CREATE SOURCE CONNECTOR": _CONNECTORS,
     "CREATE SINK CONNECTOR": _CONNECTORS,
     "CREATE TYPE": _TYPES,
@@ -69,7 +67,7 @@ _UNSUPPORTED: Final = {
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
     "EXPLAIN": "`logctl sql query describe` shows the details of a running query.",
-    "ALTER": _REDEFINE,
+    "ALTER": "To change a stream or table, give its whole definition with CREATE OR REPLACE.",
     "DEFINE": _VARIABLES,
     "UNDEFINE": _VARIABLES,
     "RUN SCRIPT": "Run a file of SQL statements with `logctl sql -f FILE`.",
@@ -153,9 +151,12 @@ class _StatementParser(SelectParser):
 
     def _create(self) -> SqlStatement:
         self.expect("CREATE")
+        or_replace = self.take("OR", "REPLACE")
         is_source = self.take("SOURCE")
         kind = cast(RelationKind, self.expect_any("STREAM", "TABLE"))
         if_not_exists = self.take("IF", "NOT", "EXISTS")
+        if or_replace and if_not_exists:
+            self.fail("OR REPLACE and IF NOT EXISTS contradict each other.", "Leave out one of them.")
         name = self._relation_name()
         headers: list[HeaderColumn] = []
         columns = self.enclosed(lambda: self._column(kind, headers)) if self.word() == "(" else ()
@@ -165,14 +166,14 @@ class _StatementParser(SelectParser):
         if self.word() == "AS" and is_source:
             self.fail(f"A SOURCE {kind} is read-only, so no query can write it.", "Leave out SOURCE.")
         if self.take("AS"):
-            return CreateAsSelect(kind, name, properties, self._persistent_select(), if_not_exists)
+            return CreateAsSelect(kind, name, properties, self._persistent_select(), if_not_exists, or_replace)
         if not self.is_at_end:
             self.fail_expecting("WITH, AS SELECT or the end of the statement")
         if properties.topic is None or properties.value_format is None:
             missing = "KAFKA_TOPIC" if properties.topic is None else "VALUE_FORMAT"
             hint = "Name the topic and its value format, as in WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')."
             raise refusal(properties.position, f"CREATE {kind} needs the property {missing}.", hint)
-        return CreateRelation(kind, name, columns, properties, if_not_exists, tuple(headers), is_source)
+        return CreateRelation(kind, name, columns, properties, if_not_exists, tuple(headers), is_source, or_replace)
 
     def _column(self, kind: RelationKind, headers: list[HeaderColumn]) -> SqlColumn:
         """A header column is also added to `headers`."""

@@ -122,6 +122,7 @@ class CreateRelation:
     if_not_exists: bool = False
     header_columns: tuple[HeaderColumn, ...] = ()
     is_source: bool = False
+    or_replace: bool = False
 
 
 @dataclass(frozen=True)
@@ -131,6 +132,7 @@ class CreateAsSelect:
     properties: WithProperties
     select: SelectClauses
     if_not_exists: bool = False
+    or_replace: bool = False
 
 
 @dataclass(frozen=True)

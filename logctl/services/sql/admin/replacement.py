@@ -1,0 +1,158 @@
+"""What CREATE OR REPLACE adds to the plan of a script: the old definitions, their end, and warnings.
+
+A stream without state keeps its query's id. The service then goes on from the same committed offsets with the same
+transactional id, so each record is processed by exactly one of the two statements. Any other query is terminated, and
+its results are deleted and computed again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from copy import deepcopy
+
+from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.session import Session
+from logctl.admin.wording import counted
+from logctl.common.errors import OperationFailed
+from logctl.services.sql.admin import new_queries
+from logctl.services.sql.admin.definition_plans import edit_plan, stop_plans
+from logctl.services.sql.admin.definition_rules import (
+    DefinitionEdit,
+    apply_edit,
+    label,
+    refuse_unreadable,
+    refuse_users,
+)
+from logctl.services.sql.admin.query_rights import revoke_plan
+from logctl.services.sql.admin.result_deletion import deletion_plan
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.evolution import continued_query
+from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, record_parts
+from logctl.services.sql.model.status import EARLIER_SERVICE, UPGRADE_SERVICE
+
+
+class Replacements:
+    """`draft`: the definitions after the statements so far; replaced definitions are taken out of it.
+    `emptied_topics`: the topics whose records the plan deletes."""
+
+    def __init__(self, session: Session, draft: SqlDefinitions) -> None:
+        self.emptied_topics: set[str] = set()
+        self.warnings: list[str] = []
+        self._session = session
+        self._draft = draft
+        self._stored = deepcopy(draft)
+        self._relations: list[SqlRelation] = []
+        self._continued: list[QueryDefinition] = []
+        self._ended: list[QueryDefinition] = []
+        self._deletions: list[Plan] = []
+        self._users: list[tuple[SqlRelation, set[str]]] = []  # of each emptied topic, at the time of its statement
+
+    def replace_declaration(self, old: SqlRelation, new: SqlRelation) -> SqlRelation:
+        """Return the relation to store. Raises OperationFailed."""
+        if query := self._own_query(old):
+            raise OperationFailed(f"{label(old)} is the result of query {query.id}", "replace it with AS SELECT")
+        self._take_out(old, new)
+        return new._replace(version=old.version)
+
+    def replace_query(
+        self, old: SqlRelation, new: QueryDefinition, input_settings: Mapping[str, Mapping[str, str]]
+    ) -> QueryDefinition:
+        """Return the query to store. `input_settings`: by topic. Raises OperationFailed and AccessDenied."""
+        self._take_out(old, new.sink)
+        query = self._own_query(old)
+        old_id = query.id if query else self._stored.terminated_writers.get(old.name)
+        if old_id is None:
+            message = f"{label(old)} was declared over topic {old.topic}, whose records no query can compute again"
+            raise OperationFailed(message, "give the query's result another name, or use INSERT INTO")
+        if new.engine == "logctl" and new_queries.has_earlier_service(self._session):
+            raise OperationFailed(EARLIER_SERVICE, UPGRADE_SERVICE)
+        self.warnings += _schema_warnings(old, new.sink)
+        topic = new_queries.find_topic(self._session, old.topic)
+        if query is not None:
+            del self._draft.queries[query.id]
+            new = new._replace(is_paused=query.is_paused and new.engine == "logctl")
+            if new.is_paused:
+                self.warnings.append(f"the query of {label(old)} stays paused until `logctl sql query resume`")
+            if (
+                topic
+                and self.emptied_topics.isdisjoint(new.input_topics)
+                and (continued := continued_query(query, new))
+            ):
+                self._continued.append(query)
+                return continued
+            self._ended.append(query)
+        if topic is None:
+            return new
+        self._deletions.append(deletion_plan(self._session, topic, old_id, new.id))
+        users = {user.id for user in self._draft.queries.values() if old.topic in (*user.input_topics, user.sink.topic)}
+        self._users.append((old, users))
+        self.warnings.append(
+            f"{label(old)} is emptied and computed again: consumers of topic {old.topic} get the results a second time"
+            + (", and no tombstones for the rows that are gone" if old.kind == "TABLE" else "")
+        )
+        self.warnings += _loss_warnings(query, new, input_settings)
+        self.emptied_topics.add(old.topic)
+        is_placed = old.kind == "TABLE" and new.engine == "logctl"
+        return new._replace(sink_partitions=len(topic.partitions), has_own_topic=True) if is_placed else new
+
+    def _own_query(self, relation: SqlRelation) -> QueryDefinition | None:
+        return next((query for query in self._draft.writers_of(relation.name) if not query.is_insert), None)
+
+    def _take_out(self, old: SqlRelation, new: SqlRelation) -> None:
+        if old.name not in self._stored.relations or any(earlier.name == old.name for earlier in self._relations):
+            raise OperationFailed(f"the statements define {label(old)} twice", "keep only the last definition")
+        if (old.kind, old.topic) != (new.kind, new.topic):
+            raise OperationFailed(
+                f"{old.name} is a {old.kind.lower()} on topic {old.topic}, which CREATE OR REPLACE cannot change",
+                f"write {old.kind} and KAFKA_TOPIC='{old.topic}', or DROP {label(old)} first",
+            )
+        for query_id in self._stored.unreadable_queries:  # the query may use the relation
+            refuse_unreadable(self._stored, QUERY_PREFIX + query_id)
+        self._relations.append(self._draft.relations.pop(old.name))
+
+    def edit_plans(self, additions: DefinitionEdit) -> list[Plan]:
+        """Return the plans that store the definitions. Raises OperationFailed if other queries prevent that."""
+        for relation, ids in self._users:
+            users = [query for query in self._draft.queries.values() if query.id in ids]
+            refuse_users(f"{label(relation)} cannot be computed again while other queries use its topic", users)
+        end = DefinitionEdit(terminated_queries=tuple(query.id for query in self._ended))
+        edit = additions._replace(replaced_relations=tuple(self._relations), replaced_queries=tuple(self._continued))
+        session, after = self._session, deepcopy(self._stored)
+        apply_edit(after, edit._replace(terminated_queries=end.terminated_queries))
+        after.queries |= {query.id: query for query in self._ended}
+        return [
+            *stop_plans(session, self._ended),
+            edit_plan(end, self._stored),
+            *self._deletions,
+            edit_plan(edit, self._stored),
+            revoke_plan(session.cluster, end.terminated_queries, after, session.deadline),
+        ]
+
+
+def _schema_warnings(old: SqlRelation, new: SqlRelation) -> Iterator[str]:
+    for before, part in zip(record_parts(old), record_parts(new), strict=True):
+        if part.format in SCHEMA_FORMATS and (part.format, part.columns) != (before.format, before.columns):
+            yield (
+                f"subject {part.subject} needs a new schema; if the registry refuses that schema, the query writes "
+                "nothing until you change the subject's level with `logctl schema compatibility`"
+            )
+
+
+def _loss_warnings(
+    old: QueryDefinition | None, new: QueryDefinition, input_settings: Mapping[str, Mapping[str, str]]
+) -> Iterator[str]:
+    """Yield a warning for each input of which the new query cannot read all that the old query has read."""
+    lacks = f"so {label(new.sink)} may lose results for good"
+    streams = {relation.topic for relation in new.inputs if relation.kind == "STREAM"}
+    for topic, starts in new.start_offsets.items():
+        policy = input_settings[topic].get("cleanup.policy", "delete")
+        gone = sum(
+            max(0, start - (old.start_offset(topic, number) if old else 0)) for number, start in enumerate(starts)
+        )
+        if old and old.topic_ids.get(topic) not in (None, new.topic_ids.get(topic)):
+            yield f"topic {topic} was deleted and created again, {lacks}"
+        elif gone and (topic in streams or "delete" in policy):
+            yield f"the new query starts after {counted(gone, 'deleted or skipped offset')} of topic {topic}, {lacks}"
+        elif "compact" in policy and streams:
+            yield f"compaction removes the earlier records of each key from topic {topic}, {lacks}"

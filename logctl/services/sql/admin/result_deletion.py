@@ -1,0 +1,106 @@
+"""The step of CREATE OR REPLACE that deletes a query's results before a new query computes them again.
+
+The old query is terminated before this step, and the new query is defined after it. So an interruption leaves a topic
+without a query, and both `audit resume` and the same statement finish the change. The topic itself stays, with its
+settings, its ACLs and its consumers' offsets.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final, TypedDict
+
+from logctl.admin.changes.events import Outcomes
+from logctl.admin.changes.operation import IMPLIED, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Resource, Topic
+from logctl.admin.contexts.session import Session
+from logctl.admin.topics.delete_records import TrimArguments, trim, trim_before
+from logctl.admin.topics.trim_policy import OwnSettings, check_policy_change, compacted_topics, restoring_step
+from logctl.client.admin.cluster import topic_operations
+from logctl.client.deadline import Backoff, now_ms
+from logctl.client.positions import END
+from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
+from logctl.client.transactions import DEFAULT_TIMEOUT_MS
+from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
+from logctl.services.sql.admin.definition_plans import QUERY
+from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
+from logctl.services.sql.admin.new_queries import existing_topic, refuse_reserved_topic
+from logctl.services.sql.admin.query_rights import lacks_operation
+from logctl.services.sql.model.status import STALE_AFTER_MS, query_group
+
+_STOP_WAIT_S: Final = 2 * STALE_AFTER_MS / 1000
+_REPEAT: Final = "check the queries with `logctl sql query list`, and repeat the statement"
+
+
+class DeleteResultsArguments(TypedDict):
+    topic: str
+    topic_id: str
+    old_query: str
+    new_query: str
+    own_settings: OwnSettings | None  # of a compacted topic
+
+
+def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str) -> Plan:
+    """Plan the deletion. Raises AccessDenied now, so that a missing right does not leave the topic without a query."""
+    cluster, deadline, name = session.cluster, session.deadline, topic.name
+    refuse_reserved_topic(session, name, topic)
+    allowed = topic_operations(cluster, [name], deadline).get(name, -1)
+    if any(lacks_operation(allowed, operation) for operation in ("delete", "describe-configs")):
+        raise AccessDenied(
+            f"replacing the results in topic {name} needs Delete and DescribeConfigs on that topic",
+            "ask an administrator to grant these rights with `logctl acl grant`, or to run the statement",
+        )
+    read_statuses(cluster, deadline, now_ms())  # the step needs this right too
+    compacted = compacted_topics(session, [name]).get(name)
+    arguments = DeleteResultsArguments(
+        topic=name,
+        topic_id=topic.id_text,
+        old_query=old_query,
+        new_query=new_query,
+        own_settings=compacted.own if compacted else None,
+    )
+    sentence = f"wait until query {old_query} has stopped, and delete all records of topic {name}"
+    steps = [Step("definition.delete_results", sentence, arguments, Risk.DESTRUCTIVE, (Resource(QUERY, new_query),))]
+    if compacted:
+        check_policy_change(session, name, compacted.own)
+        restore = restoring_step(name, compacted)
+        steps.append(restore._replace(arguments={**restore.arguments, IMPLIED: False}, about=()))
+    return Plan("", steps=tuple(steps))
+
+
+def delete_results(session: Session, arguments: DeleteResultsArguments, dry: bool) -> Outcomes:
+    """Delete the topic's records. The end offsets are read before the definitions, so no new result is among them."""
+    name = arguments["topic"]
+    if existing_topic(session, name).id_text != arguments["topic_id"]:
+        raise StalePlan(f"topic {name} has been deleted and created again since this change was planned", _REPEAT)
+    if dry:
+        return {}
+    _await_end(session, arguments["old_query"])
+    ends = trim_before(session.cluster, {name: None}, END, session.deadline).cuts
+    definitions = read_definitions(session.cluster, session.deadline)
+    if arguments["new_query"] in {*definitions.queries, *definitions.retired_ids}:
+        return {}
+    for query in definitions.queries.values():
+        if name in (*query.input_topics, query.sink.topic):
+            raise StalePlan(f"query {query.id} has begun to use topic {name} since this change was planned", _REPEAT)
+    deletion: TrimArguments = {"cuts": [[*partition, end] for partition, end in ends.items()]}
+    if arguments["own_settings"] is not None:
+        deletion["own_settings"] = arguments["own_settings"]
+    for error in filter(None, trim(session, deletion, False).values()):
+        raise error
+    return {}
+
+
+def _await_end(session: Session, query_id: str) -> None:
+    """Wait until the service has removed the query's status or has gone silent, and then fence the query."""
+    cluster, patience, backoff = session.cluster, session.deadline.at_least(_STOP_WAIT_S), Backoff()
+    while (status := read_statuses(cluster, patience, now_ms() - STALE_AFTER_MS).get(query_id)) and not status.is_stale(
+        now_ms()
+    ):
+        backoff.pause(patience)
+        if patience.expired:
+            raise OperationFailed(f"the SQL service has not stopped query {query_id}", _REPEAT)
+    session.deadline.extend(patience.elapsed_s)
+    with suppress(AccessDenied):  # the transaction of a killed service then ends with its timeout
+        requests = TransactionRequests(cluster, query_group(query_id))
+        requests.init_producer_id(DEFAULT_TIMEOUT_MS, NO_IDENTITY, session.deadline)
