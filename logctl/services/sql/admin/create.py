@@ -16,6 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
+from logctl.client.description import Support, description_of
 from logctl.client.names import MisspelledTopic, check_name
 from logctl.client.positions import ranges
 from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
@@ -47,7 +48,7 @@ from logctl.services.sql.admin.schema_checks import (
     type_lookup,
     with_input_precision,
 )
-from logctl.services.sql.admin.topic_settings import result_settings, retention_difference, topic_settings
+from logctl.services.sql.admin.topic_settings import KEPT_UPDATES, result_settings, retention_difference, topic_settings
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, former_rules, replanned
@@ -385,6 +386,10 @@ class _DefinitionDraft:
             return
         partitions, replicas = self._shape(source) or (None, None)
         settings = result_settings(plan.sink, properties.retention_ms, self._settings_of(source))
+        if settings["cleanup.policy"] == "compact" and not (query.merges_updates or plan.emit_final):
+            description = description_of(self._session.cluster, self._session.deadline)
+            if all(description.topic_setting(setting).support is not Support.REFUSED for setting in KEPT_UPDATES):
+                settings |= KEPT_UPDATES
         brokers = len(self._session.cluster.brokers)
         if properties.replicas is None and replicas is not None and replicas > brokers:
             self._warnings.append(

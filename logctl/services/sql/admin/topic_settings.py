@@ -9,6 +9,13 @@ from logctl.services.sql.model.continuous.plan import SqlRelation
 
 _KAFKA_RETENTION_MS: Final = 7 * 24 * 3_600_000
 _UNLIMITED: Final = -1
+KEPT_UPDATES: Final = {
+    "min.compaction.lag.ms": str(3_600_000),
+    "segment.bytes": str(64 << 20),
+    "segment.ms": str(36_500 * 24 * 3_600_000),
+}
+"""Leaves a table's updates to its readers for an hour. Segments must not roll by time: a commit marker would close a
+segment of results with old timestamps, which the cleaner could then compact at once."""
 
 
 def topic_settings(relation: SqlRelation, retention_ms: int | None) -> dict[str, str]:

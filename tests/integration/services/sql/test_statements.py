@@ -35,7 +35,8 @@ def test_a_query_gets_a_fitting_topic_and_starts_at_the_earliest_offsets(operato
     created = operator.sql(f"{ORDERS}; {TOTALS}; {LARGE}")
     assert "no SQL service runs" in created.err
     timestamps = {"message.timestamp.type": "CreateTime"}
-    assert settings(operator, "TOTALS") == (2, {"cleanup.policy": "compact", **timestamps})
+    kept = {"min.compaction.lag.ms": "3600000", "segment.bytes": "67108864", "segment.ms": "3153600000000"}
+    assert settings(operator, "TOTALS") == (2, {"cleanup.policy": "compact", **timestamps, **kept})
     assert settings(operator, "LARGE") == (2, {"cleanup.policy": "delete", "retention.ms": "-1", **timestamps})
     query = operator.query("TOTALS")
     assert f"created query {query.id}" in created.err
