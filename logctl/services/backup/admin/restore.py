@@ -21,6 +21,7 @@ from logctl.client.positions import parse_time_ms
 from logctl.common.errors import NotFound, OperationFailed, UsageError
 from logctl.common.patterns import matching, require_matches
 from logctl.services.backup.admin.location import StoreOptions, open_backups
+from logctl.services.backup.admin.new_readers import reader_warnings
 from logctl.services.backup.admin.restore_run import RESTORE
 from logctl.services.backup.admin.restore_topic import TopicOptions, TopicPlanner
 from logctl.services.backup.model.points import Point, PointIndex, point_time_ms
@@ -82,8 +83,13 @@ class RestoreRequest(NamedTuple):
             plan._replace(steps=tuple(step._replace(about=step.about + needed) for step in plan.steps))
             for plan in plans
         ]
+        access = list(self._access(store, points, until_ms))
+        if plans and (new_name := self.options.name) and new_name != names[0]:
+            restored = (rule for operation in access if isinstance(operation, Grant) for rule in operation.rules)
+            session.deadline.renew()
+            warnings += reader_warnings(session, names[0], new_name, restored)
         ready = map(ReadyPlan, (Plan(title, warnings=tuple(warnings)), schemas, *plans))
-        operations = (*ready, *self._access(store, points, until_ms))
+        operations = (*ready, *access)
         session.deadline.renew()
         return CombinedOperation(title, operations)
 

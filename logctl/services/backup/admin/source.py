@@ -24,6 +24,7 @@ from logctl.client.link import NotOffered
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches
+from logctl.services.backup.admin.mirror_copies import MirrorCopies
 from logctl.services.backup.admin.unfinished import has_interim_settings
 from logctl.services.backup.model.points import PointIndex, SavedGroup, SavedPartition, SavedTopic
 from logctl.services.registry.plugin import REGISTRY
@@ -56,10 +57,11 @@ class BackupSource:
         for name in (name for name in patterns if not is_pattern(name) and name not in chosen):
             self.give_up(name, "the topic does not exist, is internal, or is hidden from this user")
         settings = topic_settings(self._cluster, chosen, self._deadline)
+        copies = MirrorCopies(session, [*snapshot.topics, *snapshot.failures], self.warnings)
         for name in chosen:
             described = snapshot.failures.get(name) or settings.get(name)
             if isinstance(described, TopicSettings):
-                self._add(snapshot.topics[name], described)
+                self._add(snapshot.topics[name], copies.real_settings(snapshot.topics[name], described))
             else:
                 self.give_up(name, described.message if described else "the topic was deleted meanwhile")
         for name, service in service_topics(self._cluster, self.topics, self._deadline).items():

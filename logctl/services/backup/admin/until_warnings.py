@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
@@ -15,6 +16,7 @@ from logctl.services.backup.model.points import SavedPartition, extents_from, ex
 from logctl.services.backup.model.selection import SelectedTopic, TopicSource
 from logctl.services.backup.model.store import BackupStore
 
+_DECODED_BATCHES: Final = 8
 _USUAL_DELAY_MS: Final = 5 * 60_000
 """Retries, open transactions and clock skew explain a record that arrives this long after its timestamp."""
 
@@ -35,16 +37,24 @@ def until_warnings(store: BackupStore, source: TopicSource, topic: SelectedTopic
 
 
 def _added_time_before(store: BackupStore, topic: SelectedTopic, limit_ms: int) -> int | None:
-    """Return a timestamp before the limit among the batches that the later point adds, or None. The index alone does
-    not suffice, because an extent can also hold records of the earlier point, and records that are cut off."""
-    partitions: list[SavedPartition] = []
-    for number, partition in enumerate(topic.saved["partitions"]):
-        extents = extents_from(partition["extents"], topic.cut_from.get(number, 0))
-        while extents and extents[-1]["oldest_ms"] >= limit_ms:
-            extents.pop()
-        partitions.append({**partition, "extents": extents})
-    added = _batches(store, topic._replace(saved={**topic.saved, "partitions": partitions}))
-    return next((batch.header.max_timestamp for batch in added if 0 <= batch.header.max_timestamp < limit_ms), None)
+    """Return a timestamp before the limit among the records that the later point adds, or None."""
+    partitions: list[SavedPartition] = [
+        {**partition, "extents": extents_from(partition["extents"], topic.cut_from.get(number, 0))}
+        for number, partition in enumerate(topic.saved["partitions"])
+    ]
+    added = topic._replace(saved={**topic.saved, "partitions": partitions})
+    return next((time_ms for time_ms in _timestamps_ms(store, added) if 0 <= time_ms < limit_ms), None)
+
+
+def _timestamps_ms(store: BackupStore, topic: SelectedTopic) -> Iterator[int]:
+    """Yield the first timestamp of each batch, and all timestamps of each partition's last batches. Decoding every
+    batch would take longer than the restore, and records that were written after --until come last."""
+    for number in range(len(topic.saved["partitions"])):
+        last: deque[PlainBatch] = deque(maxlen=_DECODED_BATCHES)
+        for batch in PartitionRecords(store, topic, number, refuse_damage).batches():
+            last.append(batch)
+            yield batch.header.base_timestamp
+        yield from (record.timestamp for batch in last for record in batch.new_records())
 
 
 def _batches(store: BackupStore, topic: SelectedTopic) -> Iterator[PlainBatch]:

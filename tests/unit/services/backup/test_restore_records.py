@@ -9,7 +9,8 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.services.backup.admin.restore_records import PartitionRecords
-from logctl.services.backup.model.points import extents_from
+from logctl.services.backup.admin.until_warnings import until_warnings
+from logctl.services.backup.model.points import extents_from, new_point_id
 from logctl.services.backup.model.selection import SelectedTopic
 from logctl.wire.records import HEADER, NewRecord, build_batch
 
@@ -41,3 +42,12 @@ def test_a_restore_is_a_prefix_and_groups_keep_their_next_record(seed):
     assert all(batch.header.count == batch.header.last_offset_delta + 1 for batch in batches)
     assert [record for batch in batches for record in batch.new_records()] == [log[offset] for offset in kept]
     assert [*map(records.new_offset, committed)] == [sum(old < offset for old in kept) for offset in committed]
+
+
+@pytest.mark.parametrize("old_offset", [0, 1, 2, None])
+def test_until_warns_of_an_old_record_among_current_records_of_a_batch(old_offset):
+    time_ms = 1_700_000_000_000
+    batch = build_batch([NewRecord(None, b"", (), 1000 if offset == old_offset else time_ms) for offset in range(3)])
+    saved = {"partitions": [{"extents": [{"first_offset": 0, "end_offset": 3, "oldest_ms": time_ms}]}], "groups": {}}
+    store, source = SimpleNamespace(read=lambda extent: batch), {"topic": "t", "base": new_point_id(time_ms)}
+    assert any(until_warnings(store, source, SelectedTopic(saved, time_ms, {}, []))) == (old_offset is not None)
