@@ -84,5 +84,8 @@ def _without_subjects(
     """Mark the subjects as unknown. The registry's topic stays copied if the mirror's last comparison found it so."""
     stored = stored_account(control) if definition.copies_schemas else None
     copied = {item.key: item for item in stored.items if item.is_copied_as_schemas} if stored else {}
-    items = tuple(copied.get(item.key, item) if item.is_registry_topic else item for item in account.items)
+    items = tuple(
+        copied.get(item.key, item) if item.is_registry_topic or item.is_registry_group else item
+        for item in account.items
+    )
     return account._replace(items=items).with_unlisted(AccountKind.SUBJECT, reason)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.listings.units import duration_text
@@ -157,9 +157,10 @@ def account_lines(account: SourceAccount, all_items: str | None) -> list[str]:
     return [f"{heading}:", *(f"  {line}" for line in lines)]
 
 
-def account_warnings(account: SourceAccount) -> list[str]:
+def account_warnings(account: SourceAccount, warned_acls: Collection[str] = ()) -> list[str]:
     """What a failover leaves although no --leave names it: the groups that read mirrored topics and are excluded, the
-    topics and groups that cannot be listed, records deleted on the target, narrowed ACLs and differing values."""
+    topics and groups that cannot be listed, records deleted on the target, narrowed ACLs and differing values.
+    `warned_acls` have a warning of their own."""
     warnings = [
         f"the source cluster may have further {_NOUNS[kind]}s: {account.unlisted[kind]}"
         for kind in (AccountKind.TOPIC, AccountKind.GROUP)
@@ -174,7 +175,8 @@ def account_warnings(account: SourceAccount) -> list[str]:
             f"offsets in mirrored topics are not moved for {named_items(groups)} ({groups[0].detail}); on the target "
             "cluster, such a group starts as its auto.offset.reset says"
         )
-    if narrowed := [item for item in account.items if item.reason is AccountReason.NARROWED]:
+    unwarned = (item for item in account.items if item.name not in warned_acls)
+    if narrowed := [item for item in unwarned if item.reason is AccountReason.NARROWED]:
         warnings.append(f"{named_items(narrowed)}: {'; '.join(explanation(narrowed[0]))}")
     if differing := [item for item in account.items if item.reason is AccountReason.DIFFERS]:
         warnings.append(

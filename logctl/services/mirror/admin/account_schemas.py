@@ -28,7 +28,7 @@ def with_schemas(
     """Add the subjects and the registry's differing settings. `is_planned`: count what the mirror would write."""
     plan = SchemaCopier(reading, writing).plan(definition, account.mirrored_topics(), writing.deadline, is_quick=True)
     if not plan.conflicts and (is_planned or not plan.missing):
-        account = _with_registry_topic(account, reading, definition)
+        account = with_copied_registry(account, reading, definition)
     if plan.has_unread_settings:
         reason = "the registry has too many subjects to compare all their settings here"
         account = account.with_unlisted(AccountKind.SETTING, reason)
@@ -60,9 +60,9 @@ def _setting_items(settings: ComparedSettings, is_planned: bool) -> Iterator[Acc
             yield item._replace(reason=AccountReason.NOT_YET, is_selected=True) if is_followed else item
 
 
-def _with_registry_topic(account: SourceAccount, reading: Session, definition: MirrorDefinition) -> SourceAccount:
-    """Count the registry's topic as copied. No registry reports its topic's name, so the topics of several registries,
-    or of another registry than the copied one, still need the operator's decision."""
+def with_copied_registry(account: SourceAccount, reading: Session, definition: MirrorDefinition) -> SourceAccount:
+    """Count the registry's topic and group as copied. No registry reports its topic's name, so the topics of several
+    registries, or of another registry than the copied one, still need the operator's decision."""
     topics = [item for item in account.items if item.is_registry_topic]
     if len(topics) != 1:
         return account
@@ -72,5 +72,6 @@ def _with_registry_topic(account: SourceAccount, reading: Session, definition: M
         cluster_id = None
     if cluster_id and cluster_id != definition.source_cluster_id:
         return account
-    copied = topics[0]._replace(reason=None, detail="")
-    return account._replace(items=tuple(copied if item.key == copied.key else item for item in account.items))
+    parts = *topics, *(item for item in account.items if item.is_registry_group)
+    copied = {item.key: item._replace(reason=None, detail="", holds_schemas=True) for item in parts}
+    return account._replace(items=tuple(copied.get(item.key, item) for item in account.items))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple, NotRequired
 
+from logctl.admin.access.acl_rules import rule_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -50,6 +51,7 @@ from logctl.services.mirror.admin.states import (
 from logctl.services.mirror.admin.status import mirror_problems, reported_losses
 from logctl.services.mirror.model.account import AccountKind, AccountReason, ItemKey, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
+from logctl.services.mirror.model.acls import narrowed_acls
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
@@ -106,7 +108,8 @@ class FailOverMirror(NamedTuple):
         source = None if reading is None else reading.cluster
         groups = plan_groups(source, target, mirror.definition, deadline)
         account, left = self._decided_account(session, mirror, reading)
-        warnings = [*(_loss_warnings(session, mirror, account) if source is None else ()), *account_warnings(account)]
+        warnings = _loss_warnings(session, mirror, account) if source is None else []
+        warnings += account_warnings(account, {str(rule_of(acl)) for acl in narrowed_acls(mirror.control)})
         warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
         if reading is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups, is_copied=False)
@@ -142,6 +145,10 @@ class FailOverMirror(NamedTuple):
         """The account with the operator's decisions, and the items that are left. Raises FailoverRefused for an
         undecided item, unless the mirror has stopped for good."""
         account = mirror_account(session, mirror, reading)
+        if reading is not None and _waits_for_schemas(mirror, account):
+            from logctl.services.mirror.admin.account_schemas import with_copied_registry
+
+            account = with_copied_registry(account, reading, mirror.definition)
         left = left_items(mirror.control) | chosen_items(account, self.leave)
         if failover_stage(mirror.control) < FailoverStage.STOPPED:
             refuse_undecided(session, mirror.definition, account, left, self.source, is_source_lost=reading is None)
@@ -166,6 +173,14 @@ class FailOverMirror(NamedTuple):
         sentence = f"wait until mirror {name} has copied every record, then stop the mirror permanently"
         quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
         return Step("mirror.stop", sentence, StopArguments({**arguments, "quiet_s": quiet_s}), Risk.DISRUPTIVE)
+
+
+def _waits_for_schemas(mirror: FoundMirror, account: SourceAccount) -> bool:
+    """Return whether the first step will wait for the missing schemas. That step then checks the account again."""
+    reasons = {item.reason for item in account.items if item.kind is AccountKind.SUBJECT}
+    if AccountReason.NOT_YET not in reasons or AccountReason.STOPPED in reasons:
+        return False
+    return not (mirror.control.phase.is_failed_over or copies_as_0_4(mirror.control.instances.values(), now_ms()))
 
 
 def source_for_failover(session: Session, definition: MirrorDefinition, source: str | None) -> Session:

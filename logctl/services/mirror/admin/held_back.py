@@ -7,28 +7,41 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.access.acl_rules import rule_of
-from logctl.admin.access.acls import Grant
+from logctl.admin.access.acls import Grant, RevokeRules
 from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import merged
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.client.service_records import customary_format
 from logctl.common.errors import AccessDenied
+from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.partition_progress import running_statuses
-from logctl.services.mirror.model.acl_rules import denies_writes, is_transactional
-from logctl.services.mirror.model.acls import failover_acls, held_back_acls, narrowed_acls, plan_acls, surplus_acls
+from logctl.services.mirror.model.acl_rules import denied_writes, is_deny, is_transactional
+from logctl.services.mirror.model.acls import (
+    failover_acls,
+    failover_changes,
+    held_back_acls,
+    narrowed_acls,
+    plan_acls,
+    possible_substitutes,
+    substitute_acls,
+    surplus_acls,
+)
 from logctl.services.mirror.model.control import ControlReader, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.held_settings import held_back_settings
+from logctl.services.mirror.model.names import mirror_maker_topics, mirror_of_topic
 from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.model.selection import is_never_copied
 from logctl.services.mirror.model.topic_planner import plan_topics
 from logctl.services.mirror.model.topic_records import stored_topics
-from logctl.wire.access_control import AccessControlEntry
+from logctl.wire.access_control import AccessControlEntry, AclResource
 
 _POLL_S: Final = 0.5
 _MAX_NAMED_ACLS: Final = 50
@@ -45,7 +58,8 @@ def held_back_plans(session: Session, definition: MirrorDefinition) -> list[Plan
 def held_back_digest(control: MirrorControl) -> str:
     """Changes with the settings and ACLs that a failover would apply."""
     settings = sorted((topic, sorted(stored.held_back.items())) for topic, stored in stored_topics(control).items())
-    return hashlib.sha256(repr((settings, sorted(failover_acls(control)))).encode()).hexdigest()[:16]
+    acls = [*sorted(failover_acls(control)), *sorted(substitute_acls(control).items())]
+    return hashlib.sha256(repr((settings, acls)).encode()).hexdigest()[:16]
 
 
 def wait_for_last_changes(session: Session, source: Cluster, definition: MirrorDefinition) -> str:
@@ -94,7 +108,7 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
     if not definition.copies_acls:
         return []
     warnings = []
-    if denied := sorted(filter(denies_writes, failover_acls(control))):
+    if denied := denied_writes(failover_acls(control)):
         warnings.append(
             "the target cluster gets these ACLs of the source cluster, which keep producers from writing: "
             f"{_named(denied)}; "
@@ -113,6 +127,16 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
             f"target: {listed(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
             "`logctl acl grant` on the target"
         )
+    if opened := _opened_topics(target, mirror, deadline):
+        warnings.append(
+            f"the added ACLs also cover these topics of the target, which are no copies: {listed(opened, 10)}; to "
+            "narrow the ACLs, run the mirror again before the failover, as a user who may describe these topics"
+        )
+    if doubtful := possible_substitutes(control):
+        warnings.append(
+            f"these ACLs stay, although an earlier release may have derived them from wider ACLs: {_named(doubtful)}; "
+            "after the failover, remove those that the source lacks with `logctl acl revoke` on the target"
+        )
     if source is not None and definition.reverses is not None:
         topics = plan_topics(source, target, definition, deadline, control)
         if surplus := surplus_acls(source, target, topics, control, deadline):
@@ -121,6 +145,19 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
                 "if a right was revoked since the last failover, remove it on the target with `logctl acl revoke`"
             )
     return warnings
+
+
+def _opened_topics(target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[str]:
+    """Return the target's own topics that a held-back ALLOW covers, because the mirror has not seen them."""
+    name, definition, control = mirror
+    allows = AclIndex(acl for acl in held_back_acls(target, definition, deadline) if not is_deny(acl))
+    written = {*map(definition.target_topic, stored_topics(control)), *mirror_maker_topics(definition.source_alias)}
+    return sorted(
+        topic
+        for topic in {topic.name for topic in target.refresh(deadline, None).topics} - written
+        if allows.covers(AclResource.TOPIC, topic) and not customary_format(topic)
+        if not is_never_copied(topic) or mirror_of_topic(topic) not in (None, name)
+    )
 
 
 def _named(acls: Iterable[AccessControlEntry]) -> str:
@@ -157,11 +194,16 @@ def _settings_sentence(plan: Plan) -> str:
 
 
 def acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
-    """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
-    rules = [rule_of(entry) for entry in held_back_acls(session.cluster, definition, session.deadline)]
+    """Plan the DENYs, the ALLOWs and the removal of substitutes. The step of the ALLOWs is also about the DENYs, so it
+    is skipped if a DENY fails. The removal is disruptive, and so is skipped after any failure."""
+    added, replaced = failover_changes(session.cluster, definition, session.deadline)
+    rules = list(map(rule_of, added))
     parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
     plans = planned_operations(session, [Grant(part) for part in parts if part])
     if len(plans) == 2:
         [deny], [allow] = plans[0].steps, plans[1].steps
         plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))
+    for plan in planned_operations(session, [RevokeRules(tuple(map(rule_of, replaced)))] if replaced else []):
+        sentence = f"remove {counted(len(plan.changes), 'ACL')} that the mirror had added in place of wider ACLs"
+        plans.append(plan._replace(steps=(plan.steps[0]._replace(sentence=sentence),)))
     return plans

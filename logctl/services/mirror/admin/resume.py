@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.topics.dashed_names import refuse_dashed, undashed
 from logctl.admin.topics.partitions import parse_places, place_text
 from logctl.admin.wording import counted
-from logctl.client.deadline import Backoff
+from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
@@ -35,11 +35,13 @@ from logctl.services.mirror.model.control_json import stop_from_json, stop_to_js
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.topic_records import stored_topics
+from logctl.wire import errors
 
 _EFFECTS: Final = {
     StopCause.TOMBSTONES_EXPIRED: "record keys deleted on the source might remain in the target topic",
     StopCause.SOURCE_RECREATED: (
-        "the target topic keeps the deleted source topic's records, followed by the new topic's records"
+        "the target topic keeps the deleted source topic's records, followed by the new topic's records; "
+        "if the new topic is a restore, delete the copy before you resume, or the copy has the records twice"
     ),
     StopCause.SOURCE_TRUNCATED: "records that were copied and then lost on the source stay in the target topic",
     StopCause.TARGET_RECREATED: "the target topic was deleted earlier, so records that existed only there are lost",
@@ -74,6 +76,8 @@ class ResumeMirror(NamedTuple):
             for topic in places:
                 _named_partitions(mirror.name, topic, None, known)
             return PlannedMirrorChange(self.settings.plan(mirror, places))
+        copied = {partition: position for partition, position in positions.items() if partition[0] in places}
+        mirror = _wait_for_deleted_copies(session, mirror, copied)
         waiting = {topic for topic, memory in copy_settings(mirror.control).items() if memory.waiting}
         stopped = {topic for topic, number in known if mirror.control.stop_of((topic, number))}
         decided = [topic for topic, numbers in places.items() if numbers is None and topic in waiting - stopped]
@@ -113,6 +117,56 @@ class ResumeMirror(NamedTuple):
                 named = "named " if numbers else ""
                 notes.append(f"nothing to resume: no {named}partition of topic {topic} is stopped in the mirror")
         return stops, tuple(notes)
+
+
+def _wait_for_deleted_copies(
+    session: Session, mirror: FoundMirror, positions: Mapping[TopicPartition, CopyPosition]
+) -> FoundMirror:
+    """Return the mirror once its stops show the copies that were deleted. Accepting an earlier stop would only lead to
+    the next stop. Raises OperationFailed if the mirror does not report a deletion."""
+    cluster, deadline, (name, definition, control) = session.cluster, session.deadline, mirror
+    originals = {definition.target_topic(topic): topic for topic, _ in positions}
+    ids = {
+        originals[copy.name]: None if copy.error_code else copy.topic_id
+        for copy in cluster.refresh(deadline, originals).topics
+        if not copy.error_code or copy.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION
+    }
+    deleted = {
+        topic
+        for (topic, _), position in positions.items()
+        if position.target_offset and topic in ids and ids[topic] != position.target_topic_id
+    }
+    reader, backoff, patience = ControlReader(cluster, name), Backoff(), Deadline(deadline.timeout_s, whole=deadline)
+    with session.front_end.waiting() as show:
+        while unnoticed := _with_earlier_stops(control, deleted, positions):
+            problem = f"mirror {name} has not yet noticed that the copy of topic {min(unnoticed)} was deleted"
+            if patience.expired or not running_statuses(control):
+                hint = (
+                    "let `logctl mirror run` check the topics, at its start or its next --topic-interval; then resume"
+                )
+                raise OperationFailed(problem, hint)
+            show(f"waiting: {problem}")
+            backoff.pause(patience)
+            deadline.renew()
+            control = reader.read(deadline)
+    return mirror._replace(control=control)
+
+
+def _with_earlier_stops(
+    control: MirrorControl, deleted: set[str], positions: Mapping[TopicPartition, CopyPosition]
+) -> set[str]:
+    """Return the `deleted` topics that have a stop from before the deletion of their copy."""
+    return {
+        partition[0]
+        for partition, position in positions.items()
+        if partition[0] in deleted and position.target_offset and (stop := control.stop_of(partition))
+        if stop.cause is StopCause.SOURCE_DELETED
+        or (
+            stop.cause is not StopCause.TARGET_RECREATED
+            and stop.resumed is not None
+            and stop.resumed.target_topic_id == position.target_topic_id
+        )
+    }
 
 
 def _stops_plan(

@@ -97,7 +97,7 @@ class AccountItem(NamedTuple):
 
     `deleted_records`: an upper limit of the copied records that only the source still has; of a group, those that it
     has yet to read. `is_by_retention`: the copy's retention explains their deletion. `other_mirror` copies the item
-    from the same source to the same name. `holds_schemas`: the mirror skips the topic as a schema registry's."""
+    from the same source to the same name. `holds_schemas`: the mirror skips the item as a schema registry's."""
 
     kind: AccountKind
     name: str
@@ -150,8 +150,13 @@ class AccountItem(NamedTuple):
         return self.reason is AccountReason.SERVICE_TOPIC and self.holds_schemas
 
     @property
+    def is_registry_group(self) -> bool:
+        """Whether the item is the group in which a registry elects its leader, and is left behind."""
+        return self.reason is AccountReason.OTHER_PROTOCOL and self.group_type in ("sr", "logctl-registry")
+
+    @property
     def is_copied_as_schemas(self) -> bool:
-        """Whether the item is a registry's topic whose schemas the target's registry has."""
+        """Whether the item is the topic or group of a registry whose schemas the target's registry has."""
         return self.reason is None and self.holds_schemas
 
     @property

@@ -7,7 +7,8 @@ wherever it restricts a copied ALLOW. Principals that may write to a copy get th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence, Set
+from itertools import filterfalse
 from typing import Final, NamedTuple
 
 from logctl.common.patterns import is_pattern, literal_prefix, matches
@@ -110,12 +111,37 @@ def translate_acls(
             if opened := [topic for topic in target_only if topic.startswith(prefix + scope.name)]:
                 found.narrowed[acl], parts[acl] = min(opened), selection.literals(scope)
         for acl, scope in _scoped(parts):
-            name = prefix + scope.name
-            pattern = PatternType.PREFIXED if scope.is_prefix and name else PatternType.LITERAL
-            _add(acl._replace(resource_name=name or EVERY_NAME, pattern_type=int(pattern)), found)
+            _add(renamed(definition, acl, scope), found)
     own_topic = min((topic for topic in target_only if not is_never_copied(topic)), default=None)
     _add_transactional(list(filter(is_transactional, acls)), own_topic, own_acls, found)
     return found
+
+
+def renamed(definition: MirrorDefinition, acl: AccessControlEntry, scope: NameScope) -> AccessControlEntry:
+    """Return the ACL for the names that the source's `scope` has on the target."""
+    name = definition.target_topic(scope.name) if acl.resource_type == AclResource.TOPIC else scope.name
+    pattern = PatternType.PREFIXED if scope.is_prefix and name else PatternType.LITERAL
+    return acl._replace(resource_name=name or EVERY_NAME, pattern_type=int(pattern))
+
+
+def wider_allows(
+    acls: Iterable[AccessControlEntry], candidates: Set[AccessControlEntry]
+) -> dict[AccessControlEntry, list[AccessControlEntry]]:
+    """Return, by ALLOW, the candidates that include its right through a pattern or through ALL, if there are any."""
+    patterns = {(acl.resource_name, acl.pattern_type): name_scope(acl) for acl in candidates}
+    patterns = {pattern: scope for pattern, scope in patterns.items() if scope.is_prefix}
+    wider = {}
+    for acl in filterfalse(is_deny, acls):
+        names = name_scope(acl)
+        covering = [pattern for pattern, scope in patterns.items() if scope.contains(names)]
+        forms = {
+            acl._replace(resource_name=name, pattern_type=pattern_type, operation=operation)
+            for name, pattern_type in ((acl.resource_name, acl.pattern_type), *covering)
+            for operation in (acl.operation, int(AclOperation.ALL))
+        }
+        if including := (forms - {acl}) & candidates:
+            wider[acl] = sorted(including)
+    return wider
 
 
 def _add_transactional(
@@ -130,7 +156,7 @@ def _add_transactional(
     own_ids = [acl for acl in own_acls if is_transactional(acl) and not is_deny(acl) and name_scope(acl).name]
     denies = list(filter(is_deny, acls))
     for allow in acls:
-        if is_deny(allow) or writers.isdisjoint((allow.principal, EVERYONE)):
+        if is_deny(allow) or not any(_share_a_user(allow.principal, writer) for writer in writers):
             continue
         scope = name_scope(allow)
         is_taken = any(own.principal != allow.principal and scope.overlaps(name_scope(own)) for own in own_ids)
@@ -139,12 +165,15 @@ def _add_transactional(
             continue
         translated.held_back.add(allow)
         for deny in denies:
-            applies = allow.principal == EVERYONE or deny.principal in (allow.principal, EVERYONE)
-            if applies and scope.overlaps(name_scope(deny)):
+            if _share_a_user(allow.principal, deny.principal) and scope.overlaps(name_scope(deny)):
                 narrower = deny if scope.contains(name_scope(deny)) else allow
                 translated.held_back.add(
                     deny._replace(resource_name=narrower.resource_name, pattern_type=narrower.pattern_type)
                 )
+
+
+def _share_a_user(principal: str, other: str) -> bool:
+    return principal == other or EVERYONE in (principal, other)
 
 
 def is_transactional(acl: AccessControlEntry) -> bool:
@@ -188,9 +217,20 @@ def is_deny(acl: AccessControlEntry) -> bool:
     return acl.permission_type == AclPermission.DENY
 
 
-def denies_writes(acl: AccessControlEntry) -> bool:
-    is_write = acl.operation in (AclOperation.WRITE, AclOperation.ALL)
-    return is_deny(acl) and is_write and acl.resource_type == AclResource.TOPIC
+def denied_writes(acls: Iterable[AccessControlEntry]) -> list[AccessControlEntry]:
+    """Return the DENYs that may stop producers. One user's DENY of ALL counts only where that user may write."""
+    operations = AclOperation.WRITE, AclOperation.ALL
+    writes = [acl for acl in acls if acl.resource_type == AclResource.TOPIC and acl.operation in operations]
+
+    def restricts_writer(deny: AccessControlEntry) -> bool:
+        allows = (acl for acl in filterfalse(is_deny, writes) if _share_a_user(acl.principal, deny.principal))
+        return any(name_scope(allow).overlaps(name_scope(deny)) for allow in allows)
+
+    return sorted(
+        deny
+        for deny in filter(is_deny, writes)
+        if deny.operation == AclOperation.WRITE or deny.principal == EVERYONE or restricts_writer(deny)
+    )
 
 
 def deny_first(acls: Iterable[AccessControlEntry]) -> list[AccessControlEntry]:

@@ -3,22 +3,35 @@
 The control topic lists the ACLs that the mirror has made (`acl/made/ENTRY`, written before the ACL is created), and
 only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist after a failover, and
 `acl/narrowed/ENTRY` the source's patterns that became literals, or were left out, because of a topic on the target.
+`acl/deferred/ENTRY` lists the patterns that are narrowed only until the failover.
+
+A *substitute* is an ALLOW that the mirror has derived from a pattern or from ALL. In the first two lists, its
+`replaced_by` has the ACLs that make it needless. That field is empty for other ACLs, and absent up to release 0.4.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.admin.groups import list_broker_groups
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.routing import Cluster, refusal
+from logctl.client.service_records import customary_format
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.security.acl_index import AclIndex
-from logctl.services.mirror.model.acl_rules import deny_first, is_deny, is_transactional, translate_acls
+from logctl.services.mirror.model.acl_rules import (
+    deny_first,
+    is_deny,
+    is_transactional,
+    name_scope,
+    renamed,
+    translate_acls,
+    wider_allows,
+)
 from logctl.services.mirror.model.acl_safeguards import (
     denies_without_acl,
     effective_acls,
@@ -31,14 +44,19 @@ from logctl.services.mirror.model.control_json import ControlEntry, decode, enco
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.instance_status import MirrorProblem, copies_as_0_4
-from logctl.services.mirror.model.names import mirror_maker_topics, state_topics
+from logctl.services.mirror.model.names import mirror_maker_topics, mirror_of_topic, state_topics
+from logctl.services.mirror.model.selection import is_never_copied
+from logctl.services.mirror.model.service_selection import holds_schemas
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
 
 _MADE: Final = "acl/made/"
 _AT_FAILOVER: Final = "acl/failover/"
 _NARROWED: Final = "acl/narrowed/"
+_DEFERRED: Final = "acl/deferred/"
 _PROPAGATION_S: Final = 10.0
+
+_Replacements = dict[AccessControlEntry, list[AccessControlEntry]]
 
 
 class AclsPlan(NamedTuple):
@@ -81,20 +99,29 @@ def plan_acls(
     """Writes nothing. `as_last_narrowed` is for a user who may see other topics on the target than the mirror's user.
     Raises OperationFailed if a cluster has no authorizer, and AccessDenied."""
     definition = topics.definition
-    originals = read_acls(source, "source", deadline)
-    for mirror in topics.opposite:
-        if mirror.failed_over_ms is None:
-            originals -= _stored(mirror.control, _MADE)
-    present = read_acls(target, "target", deadline)
-    narrowed = narrowed_acls(control)
-    target_only = set(narrowed.values()) if as_last_narrowed else _target_only(target, topics, deadline)
+    originals, present = _originals(source, topics, deadline), read_acls(target, "target", deadline)
+    if as_last_narrowed:
+        own_topics = set(narrowed_acls(control).values())
+        target_only = own_topics.union(_stored_with_topic(control, _DEFERRED).values())
+    else:
+        target_only = _target_only(target, topics, deadline)
+        own_topics = _own_topics(source, target, topics, target_only, deadline)
     groups = _groups(source, definition, deadline)
     effective, own = effective_acls(source, originals, deadline), present - originals
-    wanted = translate_acls(definition, effective, topics.partitions.keys(), groups, target_only, topics.skipped, own)
+    running, final = (
+        translate_acls(definition, effective, topics.partitions.keys(), groups, spared, topics.skipped, own)
+        for spared in (target_only, own_topics)
+    )
+    deferred = {acl: topic for acl, topic in running.narrowed.items() if acl not in final.narrowed}
+    exact = {renamed(definition, acl, name_scope(acl)) for acl in effective}
+    # The reading parts of a deferred ALL are not added, because ALL itself is.
+    later = {acl for acl in final.now - running.now if is_deny(acl) or acl in exact}
+    wanted = final._replace(now=running.now, held_back=final.held_back | later)
     wanted, problems = for_target(target, wanted, deadline)
     made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
     outlived = topics.outlived_copies()
-    now = _unchanged_for(outlived, wanted.now, made)
+    needless = wider_allows(wanted.now - exact - present, exact & present)  # as in a failback
+    now = _unchanged_for(outlived, wanted.now.difference(needless), made)
     if not denies_without_acl(target, deadline):
         closed = _closed_copies(source, target, topics, originals, made & present, deadline)
         now |= missing_placeholders(closed, now | (present - made))
@@ -102,25 +129,36 @@ def plan_acls(
     # A held-back ALLOW must not be added without the DENYs, even if adding those has failed so far.
     at_failover = wanted.held_back | {acl for acl in wanted.now if is_deny(acl) and not is_placeholder(acl)}
     to_add = deny_first(wanted.now - present)
+    replacements = wider_allows((now | at_failover) - exact, exact | at_failover)
     records = [
-        *_entries(_AT_FAILOVER, deny_first(at_failover - listed), encode({})),
+        *_list_entries(control, _AT_FAILOVER, at_failover, replacements),
         *_entries(_AT_FAILOVER, reversed(deny_first(listed - at_failover)), None),
-        *_entries(_MADE, set(to_add) - made, encode({})),
+        *_list_entries(control, _MADE, (made & now).union(to_add), replacements),
         *_entries(_MADE, made - wanted.now - present, None),
-        *_entries(_NARROWED, narrowed.keys() - wanted.narrowed.keys(), None),
+        *_topic_entries(control, _NARROWED, wanted.narrowed),
+        *_topic_entries(control, _DEFERRED, deferred),
     ]
-    for acl, topic in wanted.narrowed.items() - narrowed.items():
-        records += _entries(_NARROWED, [acl], encode({"topic": topic}))
     to_delete = deny_first(made & present - wanted.now)
     held_back = deny_first(wanted.held_back - present)
-    # Placeholders depend on settings that the mirror's user and the user of a failover may not both be able to read.
-    outdated = deny_first(acl for acl in {*to_add, *to_delete, *(at_failover ^ listed)} if not is_placeholder(acl))
-    if copies_as_0_4(control.instances.values(), now_ms()):
-        outdated = [acl for acl in outdated if not is_transactional(acl)]
+    changed = {*to_add, *to_delete, *(at_failover ^ listed), *exact.intersection(substitute_acls(control))}
+    outdated = _awaited(changed, control)
     others = wanted.other_resources
     return AclsPlan(
         definition.name, to_add, to_delete, held_back, others, records, outdated, present, problems, wanted.narrowed
     )
+
+
+def _awaited(changed: Iterable[AccessControlEntry], control: MirrorControl) -> list[AccessControlEntry]:
+    """Return the changed ACLs that a failover waits for. Placeholders depend on settings that the mirror's user and the
+    user of a failover may not both be able to read."""
+    skips_ids = copies_as_0_4(control.instances.values(), now_ms())
+    return deny_first(acl for acl in changed if not is_placeholder(acl) and not (skips_ids and is_transactional(acl)))
+
+
+def _originals(source: Cluster, topics: TopicsPlan, deadline: Deadline) -> set[AccessControlEntry]:
+    """Return the source's ACLs without those that an active mirror has copied from the target."""
+    copies = (_stored(mirror.control, _MADE) for mirror in topics.opposite if mirror.failed_over_ms is None)
+    return read_acls(source, "source", deadline).difference(*copies)
 
 
 def _closed_copies(
@@ -162,6 +200,19 @@ def _target_only(target: Cluster, topics: TopicsPlan, deadline: Deadline) -> set
     return names.difference(recognise_topics(target, names.intersection(mirror_maker_topics(alias)), deadline))
 
 
+def _own_topics(
+    source: Cluster, target: Cluster, topics: TopicsPlan, target_only: set[str], deadline: Deadline
+) -> set[str]:
+    """Return the topics that no pattern may open even after the failover. A pattern also covers the source's internal
+    topics, and its registry's topic of the same name. Other mirrors may go on, so their state counts."""
+    names = {name for name in target_only if not is_never_copied(name) or mirror_of_topic(name)}
+    names.difference_update(state_topics(topics.definition.name))
+    on_both = names.intersection(topics.skipped)
+    if topics.definition.copies_schemas and (unselected := list(filter(customary_format, names - on_both))):
+        on_both.update(topic.name for topic in source.refresh(deadline, unselected).topics if topic.partitions)
+    return names - {name for name, topic in recognise_topics(target, on_both, deadline).items() if holds_schemas(topic)}
+
+
 def surplus_acls(
     source: Cluster, target: Cluster, topics: TopicsPlan, control: MirrorControl, deadline: Deadline
 ) -> list[AccessControlEntry]:
@@ -185,8 +236,24 @@ def failover_acls(control: MirrorControl) -> set[AccessControlEntry]:
 
 
 def narrowed_acls(control: MirrorControl) -> dict[AccessControlEntry, str]:
+    return _stored_with_topic(control, _NARROWED)
+
+
+def substitute_acls(control: MirrorControl) -> _Replacements:
+    """Return the substitutes that the mirror has made or holds back, each with the ACLs that replace it."""
+    stored = _stored_replacements(control, _MADE) | _stored_replacements(control, _AT_FAILOVER)
+    return {acl: wider for acl, wider in stored.items() if wider}
+
+
+def possible_substitutes(control: MirrorControl) -> list[AccessControlEntry]:
+    """Return the ALLOWs that an earlier release has made, and that a held-back ACL includes."""
+    unknown = _stored(control, _MADE) - _stored_replacements(control, _MADE).keys()
+    return sorted(wider_allows(unknown, failover_acls(control)))
+
+
+def _stored_with_topic(control: MirrorControl, prefix: str) -> dict[AccessControlEntry, str]:
     with reading(control.name, "acl"):
-        stored = control.with_prefix(_NARROWED).items()
+        stored = control.with_prefix(prefix).items()
         return {AccessControlEntry(*json.loads(key)): decode(value)["topic"] for key, value in stored}
 
 
@@ -232,10 +299,21 @@ def _pattern(acl: AccessControlEntry) -> tuple[int, str, int]:
 
 def held_back_acls(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[AccessControlEntry]:
     """The ACLs to add at failover, DENYs first, as last read from the source. Needs no source."""
+    return failover_changes(target, definition, deadline)[0]
+
+
+def failover_changes(
+    target: Cluster, definition: MirrorDefinition, deadline: Deadline
+) -> tuple[list[AccessControlEntry], list[AccessControlEntry]]:
+    """Return the ACLs to add at the failover, and the substitutes to delete afterwards."""
     if not definition.copies_acls:
-        return []
-    listed = _stored(read_control(target, definition.name, deadline), _AT_FAILOVER)
-    return deny_first(listed - read_acls(target, "target", deadline)) if listed else []
+        return [], []
+    control = read_control(target, definition.name, deadline)
+    listed, substitutes = failover_acls(control), substitute_acls(control)
+    present = read_acls(target, "target", deadline) if listed or substitutes else set()
+    final = present | listed
+    replaced = {acl for acl, wider in substitutes.items() if not final.isdisjoint(wider)}
+    return deny_first(listed - present - replaced), sorted(replaced & present & _stored(control, _MADE))
 
 
 def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessControlEntry]:
@@ -280,6 +358,35 @@ def _change(target: Cluster, verb: str, acls: Iterable[AccessControlEntry], dead
 def _stored(control: MirrorControl, prefix: str) -> set[AccessControlEntry]:
     with reading(control.name, "acl"):
         return {AccessControlEntry(*json.loads(key)) for key in control.with_prefix(prefix)}
+
+
+def _stored_replacements(control: MirrorControl, prefix: str) -> _Replacements:
+    with reading(control.name, "acl"):
+        return {
+            AccessControlEntry(*json.loads(key)): [AccessControlEntry(*fields) for fields in wider]
+            for key, value in control.with_prefix(prefix).items()
+            if (wider := decode(value).get("replaced_by")) is not None
+        }
+
+
+def _list_entries(
+    control: MirrorControl, prefix: str, acls: Iterable[AccessControlEntry], replacements: _Replacements
+) -> list[ControlEntry]:
+    """Return the records that add the ACLs to a list, or update their replacements."""
+    stored, entries = _stored_replacements(control, prefix), []
+    for acl in deny_first(acls):
+        if (wider := replacements.get(acl, [])) != stored.get(acl):
+            entries += _entries(prefix, [acl], encode({"replaced_by": [list(other) for other in wider]}))
+    return entries
+
+
+def _topic_entries(control: MirrorControl, prefix: str, wanted: Mapping[AccessControlEntry, str]) -> list[ControlEntry]:
+    """Return the records that replace a list of narrowed ACLs."""
+    stored = _stored_with_topic(control, prefix)
+    entries = _entries(prefix, stored.keys() - wanted.keys(), None)
+    for acl, topic in wanted.items() - stored.items():
+        entries += _entries(prefix, [acl], encode({"topic": topic}))
+    return entries
 
 
 def _entries(prefix: str, acls: Iterable[AccessControlEntry], value: bytes | None) -> list[ControlEntry]:

@@ -90,6 +90,9 @@ def _check_topics(
         else:
             part.topic_id = topic.topic_id
             if part.position.target_topic_id != topic.topic_id and topic.topic_id != ZERO_UUID:
+                if part.position.source_topic_id != part.topic.source_id and _is_unused(part):
+                    part.new_target_id = topic.topic_id
+                    part.begin_anew()  # both topics are new, so the operator has nothing to accept
                 part.position = part.position._replace(target_topic_id=topic.topic_id)
                 part.suspect()
             existing.append(part)
@@ -107,6 +110,10 @@ def _is_recreated(part: CopiedPartition, topic: Any) -> bool:
     """A topic that was replaced before the first copy has lost nothing."""
     ids = {part.position.target_topic_id, topic.topic_id}
     return len(ids) == 2 and ZERO_UUID not in ids and part.position.target_offset > 0
+
+
+def _is_unused(part: CopiedPartition) -> bool:
+    return not (part.position.target_offset or part.is_reading)
 
 
 def _has_lasted(part: CopiedPartition) -> bool:

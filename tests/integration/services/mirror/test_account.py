@@ -421,13 +421,37 @@ def test_a_failover_names_what_a_mirror_of_release_0_4_does_not_copy(pair: Clust
         pair.source.logctl(*grant, "--transactional-id", "t")
         old.register("gone-value", avro_record("a"))
         old.call("PUT", "/config", {"compatibility": "FULL"})
-        assert "--leave topic:_schemas" in mirror_to_new("failover", *QUIET, code=1).err
+        assert "not copied yet" in mirror_to_new("failover", *QUIET, code=1).err
         failover = ("failover", "--leave", "topic:_schemas", *QUIET)
-        assert "not copied yet" in mirror_to_new(*failover, code=1).err
         [(key, value)] = status_records(InstanceStatus("earlier", now_ms(), "stopped")).items()
         status = decode(value)
         del status["copies_whole_registry"]
         with pair.target.cluster() as cluster:
             ControlWriter(cluster, "old").write([(key, encode(status))], Deadline(PATIENCE_S))
+        assert "--leave topic:_schemas" in mirror_to_new("failover", *QUIET, code=1).err
         done = mirror_to_new(*failover)
         assert re.search("has not copied .*transactional-id t.*gone-value.*compatibility", done.out + done.err)
+
+
+def test_a_new_target_ends_with_exactly_the_acls_of_the_source(pair: ClusterPair) -> None:
+    def acls(side: MirrorSide) -> set[str]:
+        return set(side.logctl("acl", "list", "-o", "name").out.splitlines())
+
+    for topic in ("orders", "secret"):
+        pair.source.create(topic)
+    for side in pair:
+        create_registry_topic(side)
+    for line in (
+        "--principal User:lake --operation read --topic * --topic orders",
+        "--deny-principal User:lake --operation all --topic secret --topic _schemas",
+        "--principal User:etl --operation all --topic * --transactional-id *",
+    ):
+        pair.source.logctl("acl", "grant", *line.split(), "-y", "--force")
+    originals = acls(pair.source)
+    for direction in (pair, pair.back):
+        before = acls(direction.target)
+        direction.run_once("--acls")
+        assert not [acl for acl in acls(direction.target) - before if "*" in acl or "etl all" in acl]
+        done = direction.target.logctl("mirror", "failover", "--leave", "topic:_schemas", *QUIET)
+        assert not re.search("narrow|would cover|keep producers|left out|stays allowed", done.out + done.err)
+        assert acls(direction.target) == originals

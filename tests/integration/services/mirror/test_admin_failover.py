@@ -15,6 +15,7 @@ from support.command_runner import CommandResult, run_command
 from logctl.client.deadline import Deadline
 from logctl.services.mirror.admin import actions, catch_up
 from logctl.services.mirror.model.control import ControlWriter
+from logctl.services.mirror.model.control_json import encode
 from logctl.services.mirror.model.group_settings import read_group_settings
 
 pytestmark = pytest.mark.timeout(600)
@@ -88,13 +89,46 @@ def test_the_preview_names_denied_writes_narrowed_patterns_and_rights_revoked_si
     warnings = "\n".join(failover(pair, name, "--dry-run", "-o", "json").json["warnings"])
     assert f"deny User:* write on topic {name}" in warnings
     assert f"allow User:bob read on topic prefix {name} (would cover {name}-own)" in warnings
-    assert "User:ann" not in warnings
+    assert ("User:ann" in warnings, warnings.count("User:bob")) == (False, 1)
     failover(pair, name)
     assert f"prefix {name}" not in pair.target.logctl("acl", "list", "-o", "name").out
     acl(pair.target, "revoke", name, "read")
     copy(pair.back, name, "--acls")
     back = failover(pair.back, name, "--dry-run", "-o", "json").json["warnings"]
     assert [one for one in back if f"allow User:ann read on topic {name}" in one and "acl revoke" in one]
+
+
+def test_the_preview_names_unrecorded_substitutes_and_a_topic_that_the_mirror_has_not_seen(pair, name) -> None:
+    acl(pair.source, "grant", name, "all", "--principal", "User:ann", "--pattern", "prefixed")
+    copy(pair, name, "--acls")
+    pair.target.create(f"{name}-own")
+    as_in_0_4 = [(key, encode({})) for key in pair.target.control(name).records if key.startswith("acl/")]
+    with pair.target.cluster() as cluster:
+        ControlWriter(cluster, name).write(as_in_0_4, Deadline(60))
+    plan = failover(pair, name, "--dry-run", "-o", "json").json
+    for words in (f"allow User:ann read on topic prefix {name}", f"no copies: {name}-own"):
+        assert words in "".join(plan["warnings"])
+    assert "acl.revoke" not in [step["action"] for step in plan["steps"]]
+
+
+def test_a_restore_under_another_name_warns_of_new_readers(pair: ClusterPair, name: str, tmp_path: Path) -> None:
+    acl(
+        pair.source,
+        "grant",
+        name,
+        "read",
+        "--principal",
+        "User:ann",
+        "--principal",
+        "User:eve",
+        "--pattern",
+        "prefixed",
+    )
+    acl(pair.source, "grant", name, "all", "--deny-principal", "User:eve", "--deny-host", "10.0.0.0/8")
+    options = ("--store", str(tmp_path), "--topic", name, "--no-schemas")
+    pair.source.logctl("backup", "create", *options)
+    plan = pair.source.logctl("backup", "restore", *options, "--as", f"{name}-old", "--dry-run", "-o", "json").json
+    assert f"may read topic {name}-old, but not topic {name}: User:eve;" in "".join(plan["warnings"])
 
 
 def test_a_schema_conflict_fails_the_status_and_the_failover(pair: ClusterPair, name: str) -> None:

@@ -267,3 +267,35 @@ def test_a_deleted_mirror_applies_its_settings_and_acls_on_request(pair: Cluster
     assert (value(target, "given"), value(target, "given", "message.timestamp.type")) == (WEEK, "LogAppendTime")
     acls = json.loads(target.logctl("acl", "list", "--topic", "given", "-o", "json").out)["acls"]
     assert ("User:ANONYMOUS", "all") in {(acl["principal"], acl["operation"]) for acl in acls}
+
+
+def test_a_deleted_topic_comes_back_from_its_copy_with_its_real_settings(pair: ClusterPair, tmp_path: Path) -> None:
+    (source, target), name, limit = pair, "rescued", "message.timestamp.after.max.ms"
+    settings = {RETENTION: str(90 * DAY_MS), limit: "60000"}
+    source.create(name, 2, settings)
+    source.fill(name, 3, 0)
+    run(pair, name)
+    source.logctl("topic", "delete", name, "-y")
+    assert "delete the copy before you resume" in run(pair, name, 1)
+    backup = ("--store", str(tmp_path), "--topic", name, "--no-schemas")
+    target.logctl("backup", "create", *backup)
+    source.logctl("backup", "restore", *backup)
+    assert {setting: value(source, name, setting) for setting in settings} == settings
+    resume = ("mirror", "resume", name, "--mirror", name, "-y")
+    options = ("--mirror", name, "--topic", name, "--topic-interval", "2s")
+    with MirrorProcess(tmp_path / "instance", source.address, target.address, *options) as mirror:
+        mirror.wait_for_log("created again")
+        target.logctl("backup", "create", *backup)
+        assert (
+            f"{RETENTION}={90 * DAY_MS}"
+            in source.logctl("backup", "restore", *backup, "--as", "other", "--dry-run").out
+        )
+        target.logctl("topic", "delete", name, "-y", "--force")
+        target.logctl(*resume)
+        source.fill(name, 1, 1)
+        pair.wait_until_equal(name)
+        mirror.stop()
+    target.logctl("mirror", "delete", name, "--apply", "none", "-y", "--force")
+    target.logctl("backup", "create", *backup)
+    assert "real settings are unknown" in source.logctl("backup", "restore", *backup, "--as", "other").err
+    assert (value(source, "other"), value(source, "other", limit)) == ("-1", "3600000")

@@ -7,12 +7,14 @@ import shlex
 from random import Random
 from types import SimpleNamespace
 from typing import NamedTuple
+from unittest.mock import Mock
 
 import pytest
 from support.generators.mirror_sources import GROUPS, TOPICS, GeneratedSelection, random_selection
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.mirror.admin import account_schemas
 from logctl.services.mirror.admin.account_acls import acl_items
 from logctl.services.mirror.admin.account_report import account_document, account_lines, account_warnings, explanation
 from logctl.services.mirror.admin.catch_up import FailoverRefused
@@ -311,6 +313,7 @@ def test_kinds_and_reasons_that_release_0_4_lacks_are_stored_in_fields_of_their_
     ("originals", "target_topic", "copies"),
     [
         ("allow ann *, allow bob b, deny bob *", "__consumer_offsets", "allow ann *"),
+        ("allow * pub-, deny bob pub-1", "own", "allow * pub-, deny bob pub-1"),
         ("allow ann *, allow ann a", "own", "allow ann a"),
         ("allow ann a, deny * *", "own", "allow ann a, deny * a"),
         ("allow ann a-, deny ann a-1, deny ann b", "own", "allow ann a-, deny ann a-1"),
@@ -330,3 +333,13 @@ def test_transactional_ids_follow_the_writers_and_spare_the_target(originals, ta
     definition = DEFINITION._replace(topics=("orders",))
     translated = translate_acls(definition, source, ["orders"], [], [target_topic], (), acls("allow eve own-1"))
     assert set(filter(is_transactional, translated.held_back)) == acls(copies)
+
+
+def test_the_group_of_a_copied_registry_is_not_left_behind(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(account_schemas, "registry_of", Mock())
+    monkeypatch.setattr(account_schemas, "reported_cluster_id", lambda *_: None)
+    groups = {"schema-registry": InventoryGroup("logctl-registry", {}), "workers": InventoryGroup("connect", {})}
+    coverage = MirrorCoverage(uncopied={"_schemas": (AccountReason.SERVICE_TOPIC, "")}, registry_topics={"_schemas"})
+    account = classify(DEFINITION, SourceInventory({"_schemas": True}, groups), coverage)
+    account = account_schemas.with_copied_registry(account, Mock(), DEFINITION)
+    assert [item.name for item in stored_account(stored(account)).items if item.reason] == ["workers"]
