@@ -95,6 +95,10 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
     }
 
 
+_CAUSES_S = 5.0
+"""The time for reading the groups after a wait has used up the timeout."""
+
+
 @read(
     INFO, fact=SnapshotFact("cluster", ClusterFacts, ("topics", "min_isr", "moves", "quorum", "fenced"), _cluster_facts)
 )
@@ -191,6 +195,7 @@ def health(
     from logctl.admin.causes.remedy_flags import with_target_flags
     from logctl.admin.causes.services import HealthWithServices
     from logctl.admin.nodes.findings import HealthThresholds
+    from logctl.client.deadline import Deadline
     from logctl.client.reading import one_reading
     from logctl.common.durations import parse_duration_s
 
@@ -203,7 +208,8 @@ def health(
     def look(now: Session) -> View:
         with one_reading(now.cluster, unless=wait or now.watched):
             report = _until_healthy(monitor, now) if wait else monitor.look(now)
-            causes = cause_monitor.causes(now, report)
+            is_short_of_time = wait and now.deadline.left_s < _CAUSES_S and not now.deadline.cancelled
+            causes = cause_monitor.causes(now.until(Deadline(_CAUSES_S)) if is_short_of_time else now, report)
         is_ok = _is_settled(report) if wait else report.verdict == "healthy"
         outcome: ReadOutcome = "ok" if is_ok else "pending" if wait else "failed"
         item = health_item(report, monitor.checks, with_target_flags(causes, now.target))

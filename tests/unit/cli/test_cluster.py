@@ -140,6 +140,14 @@ def test_waiting_reports_the_last_checks_that_had_time_to_finish(scripted: Scrip
     assert "no controller answers" not in done.out
 
 
+def test_groups_are_read_after_a_wait_that_timed_out(scripted: ScriptedCluster) -> None:
+    scripted.topics["orders"] = [1, -1]
+    scripted.answer("ListGroups", lambda request, version: ListGroupsResponse())
+    done = logctl(scripted, "cluster", "health", "--wait", "--timeout", "1s")
+    assert done.code == 6
+    assert "Not all consumer groups" not in done.out
+
+
 def test_a_muted_cause_is_counted_and_keeps_the_exit_code(scripted: ScriptedCluster) -> None:
     scripted.topics["orders"] = [1, -1]
     assert "'other cluster replication'" in logctl(scripted, "cluster", "mute", "replication").err
