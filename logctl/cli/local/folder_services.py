@@ -69,7 +69,7 @@ def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secu
         detached = flags._replace(detach=True, timeout_s=timeout_s)
         bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
         # Written first: if a service fails to start, the next `logctl up` must try all services again.
-        atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o600)
+        _remember(folder, wanted)
         ports = _stop_services_without_logins(folder, wanted) if logins else {}
         _start_services(folder, wanted | ports, timeout_s, free_ports=flags.port == 0)
         if logins:
@@ -116,6 +116,12 @@ def parse_services(text: str) -> Wanted:
 
 def _text(wanted: Wanted) -> str:
     return ",".join(kind if port is None else f"{kind}:{port}" for kind, port in wanted.items())
+
+
+def _remember(folder: Path, wanted: Wanted) -> None:
+    """Write the list of services only if it has changed, because the volume may be full."""
+    if _remembered(folder) != _text(wanted):
+        atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o600)
 
 
 def _remembered(folder: Path) -> str:
