@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 import traceback
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
@@ -57,11 +58,11 @@ def run_kafka_python(bootstrap, member, note, stopping):
         client_id=member.story,
         **settings,
     )
-    while not stopping.is_set():
-        for records in consumer.poll(1000).values():
-            for record in records:
-                process(member, record.value, note)
-    consumer.close()
+    with closing(consumer):  # after an error, an open consumer would stay in its group
+        while not stopping.is_set():
+            for records in consumer.poll(1000).values():
+                for record in records:
+                    process(member, record.value, note)
 
 
 def process(member, value, note):
