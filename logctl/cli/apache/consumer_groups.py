@@ -65,7 +65,7 @@ def run(given: GivenOptions) -> int:
         raise Misused(f"Command must include exactly one action: {', '.join(f'--{one}' for one in ACTIONS)}")
     if "validate-regex" in given:
         return _validate(given.text("validate-regex") or "")
-    _check(given)
+    check_options(given)
     limit_ms = given.number("timeout")
     timeout_s = PATIENCE_S if limit_ms is None else limit_ms / 1000
     with connected(given, "listGroups" if "list" in given else "describeGroups", timeout_s) as session:
@@ -86,7 +86,7 @@ def failed(error: LogctlError) -> int:
     return 0
 
 
-def _check(given: GivenOptions) -> None:
+def check_options(given: GivenOptions) -> None:
     """Raises Misused."""
     given.need("bootstrap-server")
     chosen = given.one_of(ACTIONS)
@@ -137,7 +137,7 @@ def _validate(expression: str) -> int:
     return 0
 
 
-def _wide(texts: Iterable[str | None], least: int = 15) -> int:
+def column_width(texts: Iterable[str | None], least: int = 15) -> int:
     return max([least, *(len(text or "") for text in texts)])
 
 
@@ -145,8 +145,8 @@ def _wide(texts: Iterable[str | None], least: int = 15) -> int:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    states = _known(given.text("state"), STATES, "state")
-    types = _known(given.text("type"), _TYPES, "types")
+    states = known_names(given.text("state"), STATES, "state")
+    types = known_names(given.text("type"), _TYPES, "types")
     groups = [
         one for one in consumer_groups(session)
         if (not states or one.state.lower() in states) and (not types or one.kind.lower() in types)
@@ -155,14 +155,14 @@ def _list(session: Session, given: GivenOptions) -> None:
     if not titles:
         print("\n".join(one.name for one in groups))
         return
-    first = _wide(one.name for one in groups) + 10
+    first = column_width(one.name for one in groups) + 10
     print(f"{'GROUP':<{first}} " + " ".join(f"{title:<20}" for title in titles))
     for one in groups:
         cells = {"TYPE": one.kind.capitalize(), "STATE": one.state}
         print(f"{one.name:<{first}} " + " ".join(f"{cells[title]:<20}" for title in titles))
 
 
-def _known(text: str | None, names: Sequence[str], what: str) -> set[str]:
+def known_names(text: str | None, names: Sequence[str], what: str) -> set[str]:
     """The names, in lower case. Raises Misused for one that there is not."""
     wanted = {one.strip().lower() for one in (text or "").split(",") if one.strip()}
     if wanted - {name.lower() for name in names}:
@@ -217,9 +217,18 @@ def _print_idle_or_moving(group: Group) -> None:
 def _print_offsets(lag: GroupLag, verbose: bool) -> None:
     name = lag.group.name
     members = [one.member for one in lag.partitions if one.member is not None]
-    member_widths = _wide(one.member_id for one in members), _wide(one.host for one in members)
+    member_widths = column_width(one.member_id for one in members), column_width(one.host for one in members)
     epochs = (15,) if verbose else ()
-    widths = (_wide([name]), _wide(one.topic for one in lag.partitions), 10, *epochs, 15, 15, 15, *member_widths)
+    widths = (
+        column_width([name]),
+        column_width(one.topic for one in lag.partitions),
+        10,
+        *epochs,
+        15,
+        15,
+        15,
+        *member_widths,
+    )
     titles = ("CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
     epoch_title = ("LEADER-EPOCH",) if verbose else ()
     print("\n" + row(widths, ("GROUP", "TOPIC", "PARTITION", *epoch_title, *titles)))
@@ -243,12 +252,12 @@ def _reader(one: PartitionLag) -> tuple[str | None, str | None, str | None]:
 def _print_members(group: Group, verbose: bool) -> None:
     members = group.members
     named = any(one.instance_id for one in members)
-    widths = [_wide([group.name]), _wide(one.member_id for one in members)]
+    widths = [column_width([group.name]), column_width(one.member_id for one in members)]
     titles = ["GROUP", "CONSUMER-ID"]
     if named:
-        widths.append(_wide((one.instance_id for one in members), 17))
+        widths.append(column_width((one.instance_id for one in members), 17))
         titles.append("GROUP-INSTANCE-ID")
-    widths += [_wide(one.host for one in members), _wide(one.client_id for one in members), 15]
+    widths += [column_width(one.host for one in members), column_width(one.client_id for one in members), 15]
     titles += ["HOST", "CLIENT-ID", "#PARTITIONS"]
     if verbose:
         widths += [15, 20, 15, 20]
@@ -262,17 +271,20 @@ def _print_members(group: Group, verbose: bool) -> None:
         if verbose:
             epoch = "-" if one.epoch is None else str(one.epoch)
             target = "-" if group.assignment_epoch is None else str(group.assignment_epoch)
-            cells += [epoch, _assignment(held), target, _assignment(one.target)]
+            cells += [epoch, assignment_text(held), target, assignment_text(one.target)]
         print(" ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True)) + end)
 
 
-def _assignment(held: Assignment | None) -> str:
+def assignment_text(held: Assignment | None) -> str:
     """'orders:0,1;payments:2'."""
     return ";".join(f"{topic}:{','.join(map(str, numbers))}" for topic, numbers in sorted((held or {}).items())) or "-"
 
 
 def _print_state(group: Group, verbose: bool) -> None:
-    widths, titles = [_wide([group.name]), 25, 20, 20], ["GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE"]
+    widths, titles = (
+        [column_width([group.name]), 25, 20, 20],
+        ["GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE"],
+    )
     address = group.coordinator.address
     cells: list[object] = [
         group.name, f"{address.host}:{address.port}  ({group.coordinator.node_id})", group.assignor or "-", group.state

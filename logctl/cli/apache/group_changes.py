@@ -39,7 +39,7 @@ _NO_TOPIC: Final = "org.apache.kafka.common.errors.UnknownTopicOrPartitionExcept
 def run(session: Session, given: GivenOptions) -> None:
     """Raises Misused, and what the cluster refuses."""
     if "reset-offsets" in given:
-        _reset(session, given)
+        reset_offsets(session, given)
     elif "delete-offsets" in given:
         _delete_offsets(session, given)
     else:
@@ -55,7 +55,7 @@ def chosen_groups(session: Session, given: GivenOptions) -> tuple[str, ...]:
 # -- resetting ---------------------------------------------------------------------------------------------------------
 
 
-def _reset(session: Session, given: GivenOptions) -> None:
+def reset_offsets(session: Session, given: GivenOptions) -> None:
     from logctl.admin.runner import plan_change
 
     _check_reset(given)

@@ -19,6 +19,7 @@ KAFKA_VERSION: Final = "4.4.0"
 SCRIPTS: Final = {
     "kafka-topics": "topics",
     "kafka-consumer-groups": "consumer_groups",
+    "kafka-share-groups": "share_groups",
     "kafka-configs": "configs",
     "kafka-get-offsets": "get_offsets",
     "kafka-console-producer": "console_producer",

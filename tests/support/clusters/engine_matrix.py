@@ -197,6 +197,7 @@ SCRIPTS: Final = {
     "kafka-topics": "TopicCommand",
     "kafka-configs": "ConfigCommand",
     "kafka-consumer-groups": CONSUMER_GROUPS,
+    "kafka-share-groups": "consumer.group.ShareGroupCommand",
     "kafka-acls": "AclCommand",
     "kafka-reassign-partitions": "reassign.ReassignPartitionsCommand",
     "kafka-leader-election": "LeaderElectionCommand",

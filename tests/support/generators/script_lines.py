@@ -124,6 +124,7 @@ USES: Final = {
     "kafka-storage": ("format cluster-id config=server standalone",),
     "kafka-get-offsets": ("topic time", "topic-partitions=scope"),
     "kafka-log-dirs": ("describe broker-list",),
+    "kafka-share-groups": ("list state", "describe group", "delete group", "reset-offsets execute group topic=scope"),
     "kafka-groups": ("list",),
     "kafka-broker-api-versions": ("command-config",),
     "kafka-cluster": ("cluster-id", "list-endpoints", "unregister id=9"),
