@@ -1,4 +1,4 @@
-# The container image, with the user, paths and command of apache/kafka. Build it in the root of a checkout:
+# The container image, with the paths of Apache's, Confluent's and Bitnami's. Build it in the root of a checkout:
 #
 #   docker build -f packaging/Dockerfile --build-arg LOGCTL_BUILD_COMMIT=$(git rev-parse HEAD) -t logctl .
 #
@@ -36,6 +36,31 @@ RUN chmod 755 /usr/local/bin/logctl /etc/kafka/docker/run \
     && chown -R appuser:root /opt/kafka /etc/kafka /mnt/shared/config /var/lib/kafka \
     && chmod -R u=rwX,g=rwX,o=rX /opt/kafka /etc/kafka /mnt/shared /var/lib/kafka \
     && install -d -o appuser -g root -m 1777 /var/lib/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs
+
+# Confluent's paths. Testcontainers edits the start scripts and writes ./zookeeper.properties. sh is bash, as in that
+# image: health checks use /dev/tcp, and dash drops variables whose names contain SCRAM-SHA-512.
+COPY packaging/image/confluent /etc/confluent/docker
+COPY packaging/image/kafka.properties /etc/kafka/kafka.properties
+COPY packaging/image/cub packaging/image/zookeeper-server-start /usr/bin/
+RUN cp /etc/confluent/docker/configure /etc/confluent/docker/ensure \
+    && cp /etc/kafka/docker/run /etc/confluent/docker/launch \
+    && touch /zookeeper.properties \
+    && chown -R appuser:root /etc/confluent/docker /etc/kafka/kafka.properties /zookeeper.properties \
+    && chmod -R 775 /etc/confluent/docker \
+    && chmod 664 /etc/kafka/kafka.properties /zookeeper.properties \
+    && chmod 755 /usr/bin/cub /usr/bin/zookeeper-server-start \
+    && ln -s cub /usr/bin/ub \
+    && ln -s /opt/kafka/bin/* /usr/bin/ \
+    && ln -sf bash /bin/sh
+
+# Bitnami's paths. Its entry point only has to run its arguments, and the node formats its own volume.
+RUN install -d -o appuser -g root -m 1777 /bitnami/kafka /bitnami/kafka/data \
+    && install -d -o appuser -g root -m 775 /opt/bitnami/kafka/config /opt/bitnami/scripts/kafka \
+    && ln -s /opt/kafka/bin /opt/bitnami/kafka/bin \
+    && ln -s /usr/bin/env /opt/bitnami/scripts/kafka/entrypoint.sh \
+    && ln -s /usr/bin/true /opt/bitnami/scripts/kafka/setup.sh \
+    && ln -s /etc/kafka/docker/run /opt/bitnami/scripts/kafka/run.sh \
+    && ln -s /opt/bitnami/scripts/kafka/entrypoint.sh /opt/bitnami/scripts/kafka/run.sh /
 
 ARG LOGCTL_BUILD_COMMIT=""
 LABEL org.opencontainers.image.title="logctl" \

@@ -50,6 +50,7 @@ from logctl.wire.errors import WireError
 if TYPE_CHECKING:
     from logctl.engine.monitoring.node_monitor import NodeMonitor
     from logctl.engine.storage.meta_properties import Identity
+    from logctl.wire.stored.user_scram_credential_record import UserScramCredentialRecord
 
 _SAME_SIGNAL_S: Final = 0.5
 """`timeout` and terminals signal a process and its group, so that one signal arrives twice."""
@@ -92,19 +93,20 @@ def format_node(
     cluster_id: str | None,
     controllers: str = "",
     users: Mapping[str, Secret] | None = None,
+    credentials: Sequence[UserScramCredentialRecord] = (),
 ) -> list[str]:
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
     `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with; their directories are closed to other
-    local users. Raises LogctlError."""
+    local users. `credentials`: more such passwords, already salted. Raises LogctlError."""
     from logctl.common.private_folders import close_all_if_unused
     from logctl.engine.storage.first_users import first_users  # hashlib loads OpenSSL, which a node need not wait for
 
     settings = Settings.of(entries)
     folders = LogDirSetup(settings, RealDisk(), lambda kind, message: None)
-    warnings = [*settings.repeated, *close_all_if_unused(folders.paths if users else ())]
+    warnings = [*settings.repeated, *close_all_if_unused(folders.paths if users or credentials else ())]
     try:
         folders.lock()
-        done = folders.prepare(cluster_id, new_uuid, wall_ms(), controllers, first_users(users or {}))
+        done = folders.prepare(cluster_id, new_uuid, wall_ms(), controllers, [*first_users(users or {}), *credentials])
         return [*(f"warning: {message}" for message in warnings), *done]
     finally:
         folders.unlock()

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import os
 import sys
-from contextlib import redirect_stdout
 from pathlib import Path
 
 from logctl.cli.apache.failures import ScriptFailure
@@ -13,7 +13,7 @@ from logctl.common.identifiers import new_cluster_id
 
 PURPOSE = "usage: kafka-storage {format,random-uuid} ..."
 OPTIONS = """
---add-scram, -S <String>            Not supported: `kafka-configs.sh --alter` adds users once the node runs.
+--add-scram, -S <String>            A first user: SCRAM-SHA-256=[name=alice,password=secret]. May be repeated.
 --cluster-id, -t <String>           The id of the cluster. Required with the format command.
 --config, -c <String>               The node's server.properties. Required with the format command.
 --feature, -f <String>              Not supported: `kafka-features.sh upgrade` sets feature levels once the node runs.
@@ -45,12 +45,12 @@ def run(given: GivenOptions) -> int:
 
 
 def _format(given: GivenOptions) -> int:
-    from logctl.cli.main import main
-    from logctl.common.files.properties import read
+    from logctl.local.container.script_format import ScriptFormat
 
-    config = given.text("config") or ""
-    settings = {pair.name: pair.value for pair in read(config)}
-    directories = [one.strip() for one in settings.get("log.dirs", settings.get("log.dir", "")).split(",")]
+    formatting = ScriptFormat(given.text("config") or "", given.text("cluster-id") or "", os.environ)
+    if formatting.cluster_id != given.text("cluster-id"):
+        given.warnings.append("the variable CLUSTER_ID overrides --cluster-id, because the node starts with that id")
+    directories = formatting.directories
     formatted = [one for one in directories if (Path(one) / "meta.properties").exists()]
     if formatted == directories and "ignore-formatted" in given:
         print("All of the log directories are already formatted.")
@@ -60,15 +60,11 @@ def _format(given: GivenOptions) -> int:
             f"Log directory {formatted[0]} is already formatted. Use --ignore-formatted to ignore this directory and "
             "format the others."
         )
-    words = ["node", "format", "--config", config, "--cluster-id", given.text("cluster-id") or ""]
-    words += [f"--{name}" for name in given.one_of(("standalone", "no-initial-controllers"))]
-    if "initial-controllers" in given:
-        words += ["--initial-controllers", given.text("initial-controllers") or ""]
-    with redirect_stdout(sys.stderr):
-        code = main(words)
-    votes = given.one_of(("standalone", "initial-controllers"))
-    kind = "dynamic metadata voter directory" if votes else "metadata directory"
-    for one in directories:
-        if code == 0 and one not in formatted:
-            print(f"Formatting {kind} {one} with metadata.version {newest_release()}.")
-    return 1 if code else 0
+    voters = "standalone" if "standalone" in given else given.text("initial-controllers") or ""
+    for message in formatting.run(voters, given.texts("add-scram")):
+        print(message, file=sys.stderr)
+    kind = "dynamic metadata voter directory" if voters else "metadata directory"
+    for directory in directories:
+        if directory not in formatted:
+            print(f"Formatting {kind} {directory} with metadata.version {newest_release()}.")
+    return 0

@@ -1,1 +1,1 @@
-"""A container's entry point: a node that is configured like the image apache/kafka, by variables and mounted files."""
+"""A container's entry point: a node that is configured like the images of Apache, Confluent and Bitnami."""

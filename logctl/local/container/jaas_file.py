@@ -31,11 +31,16 @@ def jaas_entries(file: JavaOption, listeners: Iterable[str], texts: Mapping[str,
         prefix = f"listener.name.{listener}."
         enabled = texts.get(f"{prefix}sasl.enabled.mechanisms", texts.get("sasl.enabled.mechanisms", "GSSAPI"))
         names = {name: f"{prefix}{name.lower()}.sasl.jaas.config" for name in map(str.strip, enabled.split(","))}
-        missing = {mechanism: name for mechanism, name in names.items() if mechanism in _MODULES and name not in texts}
+        missing = [mechanism for mechanism, name in names.items() if mechanism in _MODULES and name not in texts]
         modules = _section(file, listener) if missing else []
-        for mechanism, name in missing.items():
-            text = jaas.entry_text(_MODULES[mechanism], _options(modules, _MODULES[mechanism]))
-            yield ConfigFileEntry(name, text.replace("${", "\\044{"), file.value)  # no config provider reads the file
+        for mechanism in missing:
+            yield login_entry(listener, mechanism, _options(modules, _MODULES[mechanism]), file.value)
+
+
+def login_entry(listener: str, mechanism: str, options: Mapping[str, str], place: str) -> ConfigFileEntry:
+    """Return the setting for a listener's login module, escaped so that no config provider replaces an option."""
+    text = jaas.entry_text(_MODULES[mechanism], options).replace("${", "\\044{")
+    return ConfigFileEntry(f"listener.name.{listener.lower()}.{mechanism.lower()}.sasl.jaas.config", text, place)
 
 
 def _section(file: JavaOption, listener: str) -> list[jaas.Jaas]:

@@ -1,5 +1,6 @@
-"""All settings of a container's node. Later sources win: the defaults, /mnt/shared/config/server.properties, the
-variables, the mounted secrets, and `-c`. Nothing is written to a file, because settings hold passwords.
+"""All settings of a container's node. Later sources win: the defaults, the mounted server.properties, the variables,
+lines added to /etc/kafka/kafka.properties, the mounted secrets, and `-c`. Nothing is written to a file, because
+settings hold passwords.
 
 Apache's image uses its default file only if nothing else is set, and does not start without process.roles. Here, the
 defaults, and a mounted /etc/kafka/docker/server.properties, also complete settings that name neither roles nor a
@@ -8,6 +9,7 @@ quorum.
 
 from __future__ import annotations
 
+import os
 import socket
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -18,11 +20,14 @@ from logctl.common.files.text import reason
 from logctl.engine.config import config_providers
 from logctl.engine.config.addresses import ADVERTISED, PROTOCOLS, SEEDS, VOTERS
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
+from logctl.local.container import volumes, zookeeper
+from logctl.local.container.bitnami import MECHANISMS, Bitnami
 from logctl.local.container.foreign_variables import ForeignVariables
 from logctl.local.container.jaas_file import jaas_entries
-from logctl.local.container.java_options import OPTION_VARIABLES, JavaOptions
+from logctl.local.container.java_options import OPTION_VARIABLES, JavaOption, JavaOptions
 from logctl.local.container.mounted_secrets import SECRET_VARIABLES, secret_entries
-from logctl.local.container.variables import variable_entries, variable_name
+from logctl.local.container.variables import BITNAMI_PREFIX, variable_entries, variable_name
+from logctl.security.secrets import Secret
 
 ROOT_VARIABLE: Final = "LOGCTL_CONTAINER_ROOT"
 """Replaces / in the image's own paths: of the mounted settings, the secrets and the default log directories."""
@@ -31,66 +36,98 @@ DEFAULT_CLUSTER_ID: Final = "5L6g3nShT-eMCtK--X86sw"
 _DEFAULTS_PLACE: Final = "the image's defaults"
 _BEHIND_NAT: Final = dict.fromkeys(("max.connections.per.ip", "max.connection.creation.rate"), str(2**31 - 1))
 """All clients of a published port have one address, so no limit applies per address. `max.connections` still does."""
-_SINGLE_NODE: Final = {
-    "process.roles": "broker,controller",
-    "controller.listener.names": "CONTROLLER",
+_ONE_REPLICA: Final = {
     "offsets.topic.replication.factor": "1",
     "transaction.state.log.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
 }
+_SINGLE_NODE: Final = {"process.roles": "broker,controller", "controller.listener.names": "CONTROLLER", **_ONE_REPLICA}
 _SCRIPTS_FILE: Final = {
     "node.id": "1",
     "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
     ADVERTISED: "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
     SEEDS: "localhost:9093",
-    "log.dirs": "/tmp/kraft-combined-logs",
+    "log.dirs": volumes.SINGLE_NODE_FOLDER,
     **_SINGLE_NODE,
     **_BEHIND_NAT,
 }
 """The image's own /opt/kafka/config/server.properties, which is for commands that call kafka-server-start.sh."""
 _QUORUM_SETTINGS: Final = frozenset(("process.roles", VOTERS, SEEDS))
+_VARIABLES_MARK: Final = b"# This file stands for the container's variables."
 
 
 class ContainerSettings(NamedTuple):
-    """`remarks`: sentences for the node's log about variables and files without effect."""
+    """`cluster_id`: the id that the volumes must have; empty for any id. `remarks`: sentences for the node's log about
+    variables and files without effect. The other fields apply only when a volume is formatted."""
 
     entries: list[ConfigFileEntry]
     cluster_id: str
     remarks: list[str]
+    new_cluster_id: str
+    initial_controllers: str
+    users: Mapping[str, Secret]
 
 
 def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigFileEntry] = ()) -> ContainerSettings:
     """Return the settings that the variables and the mounted files give. Raises UsageError."""
     root = Path(variables.get(ROOT_VARIABLE) or "/")
-    java = JavaOptions(variables)
-    read_apart = {*OPTION_VARIABLES, *SECRET_VARIABLES}
+    java, bitnami = JavaOptions(variables), Bitnami(variables, root)
+    read_apart = {*OPTION_VARIABLES, *SECRET_VARIABLES, *bitnami.names}
     foreign = ForeignVariables({name: text for name, text in variables.items() if name not in read_apart})
     mounted = root / "mnt/shared/config"
-    entries = _file_entries(mounted / "server.properties") + variable_entries(foreign.settings)
+    entries = _file_entries(file) if (file := bitnami.mounted("server.properties")) else []
+    entries += _file_entries(mounted / "server.properties") + variable_entries(foreign.settings)
+    if stands_for_variables(file := root / "etc/kafka/kafka.properties"):
+        entries += _file_entries(file)
     default_file = root / "etc/kafka/docker/server.properties"
     default_entries = _file_entries(default_file)
     needs_defaults = _QUORUM_SETTINGS.isdisjoint(entry.name for entry in (*entries, *overrides))
     if needs_defaults:
-        foreign.refuse_default_node()
         entries[:0] = default_entries
-    foreign.refuse_protections()
     secrets, remarks = secret_entries(variables, root / "etc/kafka/secrets", {entry.name for entry in entries})
     entries += [*secrets, *overrides]
     given = {entry.name for entry in entries}
     _refuse_edited_file(root / "opt/kafka/config/server.properties", given)
     if default_entries and not needs_defaults:
         remarks.append(f"{default_file}: no effect, because roles or a quorum are set; mount the file in {mounted}")
-    defaults = _defaults(given, root, is_single=given.isdisjoint(_QUORUM_SETTINGS))
-    entries[:0] = [ConfigFileEntry(name, text, _DEFAULTS_PLACE) for name, text in defaults.items() if name not in given]
+    zookeeper_variable = next(filter(variables.get, zookeeper.CONNECT_VARIABLES), "")
+    if zookeeper_variable and given.isdisjoint(_QUORUM_SETTINGS):
+        entries = zookeeper.single_broker_entries(entries, zookeeper_variable)
+        remarks.append(zookeeper.RUNS_ALONE)
+    defaults = _defaults(entries, is_bitnami=bitnami.describes_node, names_zookeeper=bool(zookeeper_variable))
+    defaults |= _default_log_dirs(entries, root)
+    entries = _completed(entries, [ConfigFileEntry(name, text, _DEFAULTS_PLACE) for name, text in defaults.items()])
     texts = {entry.name: entry.text for entry in config_providers.resolved(last_of_each(entries))}
     protocols = _listener_protocols(texts)
     entries = _with_full_host_name(entries, texts)
     java.refuse_protections(uses_tls=any(protocol.endswith("SSL") for protocol in protocols.values()))
-    if jaas_file := java.jaas_file:
-        entries += jaas_entries(jaas_file, [name for name in protocols if protocols[name].startswith("SASL_")], texts)
-    remarks += [*java.remarks(), *foreign.remarks(), *_misspelt_listeners(entries, protocols)]
+    sasl_listeners = [name for name in protocols if protocols[name].startswith("SASL_")]
+    if jaas_file := java.jaas_file or _mounted_jaas_file(bitnami):
+        entries += jaas_entries(jaas_file, sasl_listeners, texts)
+    logins, users = bitnami.logins(sasl_listeners, texts)
+    entries = _completed(entries, [*logins, *bitnami.tls_entries(protocols)])
+    remarks += [*java.remarks(), *foreign.remarks(), *bitnami.remarks(), *_misspelt_listeners(entries, protocols)]
     remarks += [f"{file}: no effect, because this node has no Log4j" for file in sorted(mounted.glob("*log4j*"))]
-    return ContainerSettings(entries, variables.get("CLUSTER_ID", "").strip() or DEFAULT_CLUSTER_ID, remarks)
+    cluster_id, new_cluster_id = variables.get("CLUSTER_ID", "").strip(), bitnami.cluster_id or DEFAULT_CLUSTER_ID
+    return ContainerSettings(entries, cluster_id, remarks, new_cluster_id, bitnami.initial_controllers, users)
+
+
+def stands_for_variables(file: Path) -> bool:
+    """Return whether this is the image's kafka.properties, to which Confluent's image would write the variables."""
+    if not os.path.isfile(file) or not os.access(file, os.R_OK):  # a pipe can be read only once
+        return False
+    with file.open("rb") as content:
+        return content.read(len(_VARIABLES_MARK)) == _VARIABLES_MARK
+
+
+def _mounted_jaas_file(bitnami: Bitnami) -> JavaOption | None:
+    file = bitnami.mounted("kafka_jaas.conf")
+    return JavaOption(file.name, "", str(file)) if file else None
+
+
+def _completed(entries: Sequence[ConfigFileEntry], defaults: Sequence[ConfigFileEntry]) -> list[ConfigFileEntry]:
+    given = {entry.name for entry in entries}
+    return [*(entry for entry in defaults if entry.name not in given), *entries]
 
 
 def last_of_each(entries: Sequence[ConfigFileEntry]) -> list[ConfigFileEntry]:
@@ -122,18 +159,39 @@ def _refuse_edited_file(file: Path, given: Collection[str]) -> None:
             )
 
 
-def _defaults(given: Collection[str], root: Path, *, is_single: bool) -> dict[str, str]:
-    """Return the defaults of Apache's image where they differ from this node's."""
+def _defaults(entries: Sequence[ConfigFileEntry], *, is_bitnami: bool, names_zookeeper: bool) -> dict[str, str]:
+    """Return the defaults of the other images where they differ from this node's."""
+    texts = {entry.name: entry.text for entry in entries}
     defaults = {"listeners": "PLAINTEXT://:9092"} | _BEHIND_NAT
-    if "log.dir" not in given:
-        defaults["log.dirs"] = str(root / "tmp" / ("kraft-combined-logs" if is_single else "kafka-logs"))
-    if is_single:
+    if is_bitnami:
+        defaults |= _ONE_REPLICA | {"sasl.enabled.mechanisms": ",".join(MECHANISMS)}
+    # Files for confluent-local often name the voter, but leave the roles, the id and the protocols to that image.
+    if _QUORUM_SETTINGS.isdisjoint(texts) or texts.keys().isdisjoint(("process.roles", "node.id", "broker.id")):
         defaults |= _SINGLE_NODE
-        if "broker.id" not in given:
+        if "broker.id" not in texts:
             defaults["node.id"] = "1"
-        if "listeners" not in given:
+        if "listeners" not in texts and not is_bitnami and not names_zookeeper:
             defaults[ADVERTISED] = "PLAINTEXT://localhost:9092"
+        if "PLAINTEXT_HOST" in _addresses(texts, "listeners"):
+            defaults[PROTOCOLS] = "PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT,CONTROLLER:PLAINTEXT"
     return defaults
+
+
+def _default_log_dirs(entries: Sequence[ConfigFileEntry], root: Path) -> dict[str, str]:
+    """Return log.dirs unless the entries name a log directory. Raises UsageError."""
+    by_name = {entry.name: entry for entry in entries}
+    fallback = volumes.SINGLE_NODE_FOLDER if _QUORUM_SETTINGS.isdisjoint(by_name) else volumes.BROKER_FOLDER
+    named = by_name.get("log.dirs") or by_name.get("log.dir")
+    if named is None:
+        metadata_dir = by_name["metadata.log.dir"].text if "metadata.log.dir" in by_name else ""
+        return {"log.dirs": str(volumes.default_log_dir(root, fallback, metadata_dir))}
+    folder = root / fallback[1:]
+    if named.place.startswith(BITNAMI_PREFIX) and str(folder) not in named.text and volumes.has_data(folder):
+        raise UsageError(  # release 0.4 ignored this variable
+            f"{named.place} names another log directory than {folder}, which holds a node's data",
+            "set KAFKA_LOG_DIRS to the folder whose data you want",
+        )
+    return {}
 
 
 def _listener_protocols(texts: Mapping[str, str]) -> dict[str, str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 from collections.abc import Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import UsageError
@@ -21,8 +22,11 @@ from logctl.local.container.settings import ContainerSettings, container_setting
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags, check_format, given_settings
 
-_APACHE_READY: Final = "In Apache Kafka's words: Transitioning from RECOVERY to RUNNING; Kafka Server started"
-"""Testcontainers and many scripts wait for one of these two phrases in the log."""
+_APACHE_READY: Final = (
+    "In Apache Kafka's words: Transitioning from RECOVERY to RUNNING; Kafka Server started; "
+    "[KafkaServer id={}] started (kafka.server.KafkaServer)"
+)
+"""Testcontainers and many scripts wait for one of these phrases in the log."""
 _NEW_QUORUM: Final = (
     "warning: this controller starts a new quorum without topics, and brokers that join it set their partitions aside "
     "as stray; if the cluster has run before, stop the brokers and restore this controller's volume"
@@ -36,17 +40,21 @@ def run_from_variables(variables: Mapping[str, str], flags: StartFlags, reporter
     container = container_settings(variables, given_settings(flags.settings))
     for remark in container.remarks:
         node_log.log_event("settings", remark)
-    for message in (*format_if_new(container), *volumes.unused_volume_warnings(Settings.of(container.entries))):
+    settings = Settings.of(container.entries)
+    for message in (*format_if_new(container), *volumes.unused_volume_warnings(settings)):
         node_log.log_event("start", message)
-    run_entries(container.entries, node_log, lambda addresses: node_log.log_event("ready", _APACHE_READY))
+    ready = _APACHE_READY.format(settings.node_id)
+    run_entries(container.entries, node_log, lambda addresses: node_log.log_event("ready", ready))
 
 
 def format_if_new(container: ContainerSettings) -> list[str]:
     """Format the log directories that have no identity; returns what was done. Raises LogctlError."""
     settings = Settings.of(container.entries)
+    for path in (settings.metadata_dir, *settings.log_dirs):
+        volumes.refuse_unusable(Path(path))
     identities = {path: read_identity(RealDisk(), path) for path in (settings.metadata_dir, *settings.log_dirs)}
     for path, identity in identities.items():
-        if identity is not None and identity.cluster_id != container.cluster_id:
+        if identity is not None and container.cluster_id not in ("", identity.cluster_id):
             raise UsageError(
                 f"{path} belongs to cluster {identity.cluster_id}, but CLUSTER_ID is {container.cluster_id}",
                 f"to keep the data, set CLUSTER_ID={identity.cluster_id}; for a new cluster, mount an empty volume",
@@ -54,12 +62,16 @@ def format_if_new(container: ContainerSettings) -> list[str]:
     owner = identities[settings.metadata_dir]
     if owner is not None and owner.node_id == settings.node_id:  # the node itself refuses another node's directory
         volumes.refuse_other_voters(settings)
-    is_founder = owner is None and _founds_quorum(settings)
+    voters = container.initial_controllers if owner is None and settings.is_controller else ""
+    is_founder = owner is None and not voters and _founds_quorum(settings)
     is_only_voter = is_founder or volumes.static_voter_ids(settings) == {settings.node_id}
     volumes.refuse_second_metadata_log(settings, is_only_voter=is_only_voter)
     if all(identities.values()):
         return []
-    messages = format_node(last_of_each(container.entries), container.cluster_id, STANDALONE if is_founder else "")
+    known_ids = (identity.cluster_id for identity in identities.values() if identity)
+    cluster_id = container.cluster_id or next(known_ids, container.new_cluster_id)
+    voters = STANDALONE if is_founder else voters
+    messages = format_node(last_of_each(container.entries), cluster_id, voters, container.users)
     if owner is None and is_only_voter and not settings.is_broker:
         messages.append(_NEW_QUORUM)
     return messages

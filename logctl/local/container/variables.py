@@ -11,15 +11,19 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.common.files.properties import parse_settings, trimmed
+from logctl.engine.config.addresses import ADVERTISED
 from logctl.engine.config.catalogue import broker_settings
 from logctl.engine.config.config_file import ConfigFileEntry
 
 PREFIX: Final = "KAFKA_"
+BITNAMI_PREFIX: Final = "KAFKA_CFG_"
 _ADVERTISED_HOST: Final = re.compile(r"://(?:\[[^\]]*\]|[^:]*):")
 
 
 def setting_name(variable: str) -> str:
     """Return the setting of a variable: one underscore is a dot, two are an underscore, and three a dash."""
+    if variable.startswith(BITNAMI_PREFIX):
+        variable = PREFIX + re.sub("SASL_(SSL|PLAINTEXT)", r"SASL__\1", variable.removeprefix(BITNAMI_PREFIX))
     return variable.removeprefix(PREFIX).lower().replace("_", ".").replace("...", "-").replace("..", "_")
 
 
@@ -45,15 +49,15 @@ def entries_of(name: str, text: str, place: str) -> list[ConfigFileEntry]:
 
 
 def variable_entries(variables: Mapping[str, str]) -> list[ConfigFileEntry]:
-    """Return the settings of KAFKA_* variables, with the listeners that the image derives. Raises UsageError."""
-    texts = dict(sorted(variables.items()))
-    advertised = texts.get("KAFKA_ADVERTISED_LISTENERS", "")
-    derived = []
-    if texts.get("KAFKA_PROCESS_ROLES") == "controller":
-        if not advertised:
-            texts.pop("KAFKA_ADVERTISED_LISTENERS", None)
-    elif advertised and not texts.get("KAFKA_LISTENERS"):
-        texts.pop("KAFKA_LISTENERS", None)
-        derived = entries_of("listeners", _ADVERTISED_HOST.sub("://0.0.0.0:", advertised), "KAFKA_ADVERTISED_LISTENERS")
-    given = (entry for variable, text in texts.items() for entry in entries_of(setting_name(variable), text, variable))
-    return [*given, *derived]
+    """Return the settings of KAFKA_* variables, with the listeners that the image derives. KAFKA_NAME overrides
+    KAFKA_CFG_NAME. Raises UsageError."""
+    names = sorted(variables, key=lambda name: (not name.startswith(BITNAMI_PREFIX), name))
+    entries = [entry for name in names for entry in entries_of(setting_name(name), variables[name], name)]
+    filled = {entry.name: entry for entry in entries if entry.text}
+    advertised = filled.get(ADVERTISED)
+    if "process.roles" in filled and filled["process.roles"].text == "controller":
+        return [entry for entry in entries if entry.text or entry.name != ADVERTISED]
+    if advertised and "listeners" not in filled:
+        derived = advertised._replace(name="listeners", text=_ADVERTISED_HOST.sub("://0.0.0.0:", advertised.text))
+        return [*(entry for entry in entries if entry.name != "listeners"), derived]
+    return entries

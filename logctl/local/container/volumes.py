@@ -1,4 +1,4 @@
-"""Checks of a container's volumes against its settings, before anything is formatted."""
+"""The choice of a container's log directory, and checks of its volumes before anything is formatted."""
 
 from __future__ import annotations
 
@@ -9,15 +9,58 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.engine.broker.partitions.log_dirs import METADATA_FOLDER
 from logctl.engine.config.settings import Settings
 from logctl.engine.quorum import election_state
+from logctl.engine.storage.meta_properties import META_PROPERTIES, parse_properties
 
-_DATA_VOLUME: Final = "/var/lib/kafka/data"
+_DATA_VOLUMES: Final = ("/var/lib/kafka/data", "/bitnami/kafka/data")
+SINGLE_NODE_FOLDER: Final = "/tmp/kraft-combined-logs"
+BROKER_FOLDER: Final = "/tmp/kafka-logs"
 _ANONYMOUS_VOLUME: Final = re.compile(r".*/[0-9a-f]{64}(/_data)?")
 """The source of a volume that the container engine creates for the image's VOLUME."""
 _PARTITION: Final = re.compile(r".+-\d+")
+
+
+def default_log_dir(root: Path, fallback: str, metadata_dir: str) -> Path:
+    """Return the image's folder that has data, or else the first on a mounted volume, or else `fallback`. Raises
+    UsageError if several folders have data."""
+    folders = {name: root / name[1:] for name in (fallback, *_DATA_VOLUMES, SINGLE_NODE_FOLDER, BROKER_FOLDER)}
+    used = [path for path in folders.values() if has_data(path)]
+    used = [path for path in used if path != Path(metadata_dir)] or used
+    if len(used) > 1:
+        raise UsageError(
+            f"{' and '.join(map(str, used))} each hold a node's data, and the settings name no log directory",
+            "set KAFKA_LOG_DIRS to the folder whose data you want",
+        )
+    mount_points = _mount_points(root / "proc/self/mountinfo")
+    mounted = [path for name, path in folders.items() if any(map(Path(name).is_relative_to, mount_points))]
+    return (*used, *mounted, folders[fallback])[0]
+
+
+def has_data(folder: Path) -> bool:
+    return os.path.exists(folder / META_PROPERTIES)
+
+
+def refuse_unusable(folder: Path) -> None:
+    """Raise LogctlError if the log directory was written with ZooKeeper, or only another user may write to it."""
+    with suppress(OSError, ValueError):  # the node reports files that it cannot read
+        if parse_properties((folder / META_PROPERTIES).read_text("utf-8")).get("version") == "0":
+            raise UsageError(
+                f"{folder} holds the data of a cluster with ZooKeeper, whose topics this node cannot read",
+                "mount an empty volume; to keep the records, copy them from the old cluster with `logctl mirror`",
+            )
+    nearest = next(filter(os.path.exists, (folder, *folder.absolute().parents)))
+    for path in filter(os.path.exists, (nearest, folder / METADATA_FOLDER)):
+        owner = path.stat().st_uid
+        if owner != os.getuid() and not os.access(path, os.W_OK):
+            as_owner = f'run the container with user: "{owner}", or ' if owner else ""
+            raise OperationFailed(
+                f"cannot use the log directory {folder}: user {os.getuid()} may not write to {path}, which belongs "
+                f"to user {owner}",
+                f"{as_owner}mount a volume that belongs to user {os.getuid()}",
+            )
 
 
 def static_voter_ids(settings: Settings) -> set[int]:
@@ -73,19 +116,26 @@ def _subfolders(path: str) -> list[str]:
     return next(os.walk(path), (path, [], []))[1]
 
 
-def unused_volume_warnings(settings: Settings, mount_table: Path = Path("/proc/self/mountinfo")) -> Iterator[str]:
-    """Yield a warning for each directory in /tmp, outside any volume, if the user has mounted the volume for data."""
+def _mount_points(mount_table: Path) -> set[str]:
+    """Return the places at which the user has mounted something."""
     try:
         rows = [line.split(" ") for line in mount_table.read_text("utf-8", "replace").split("\n") if line]
     except OSError:
-        return
-    mount_points = {row[4] for row in rows if not _ANONYMOUS_VOLUME.fullmatch(row[3])} - {"/", "/tmp"}
-    if _DATA_VOLUME not in mount_points:
+        return set()
+    return {row[4] for row in rows if not _ANONYMOUS_VOLUME.fullmatch(row[3])} - {"/", "/tmp", "/var", "/var/lib"}
+
+
+def unused_volume_warnings(settings: Settings, mount_table: Path = Path("/proc/self/mountinfo")) -> Iterator[str]:
+    """Yield a warning for each directory in /tmp, outside any volume, if the user has mounted a volume for data."""
+    mount_points = _mount_points(mount_table)
+    candidates = map(Path, (*_DATA_VOLUMES, "/kafka"))  # the last is that of wurstmeister/kafka
+    volume = next((path for path in candidates if any(map(path.is_relative_to, mount_points))), None)
+    if volume is None:
         return
     for path in map(Path, dict.fromkeys((*settings.log_dirs, settings.metadata_dir))):
         if path.is_relative_to("/tmp") and not any(map(path.is_relative_to, mount_points)):
             variable = "KAFKA_LOG_DIRS" if path in map(Path, settings.log_dirs) else "KAFKA_METADATA_LOG_DIR"
             yield (
-                f"warning: a volume is mounted at {_DATA_VOLUME}, but data goes to {path} and is lost with the "
-                f"container; set {variable}={_DATA_VOLUME}"
+                f"warning: a volume is mounted at {volume}, but data goes to {path} and is lost with the "
+                f"container; set {variable}={volume}"
             )

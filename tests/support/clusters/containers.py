@@ -17,15 +17,18 @@ from support.waiting import wait_until
 from logctl.local.container.settings import ROOT_VARIABLE
 
 PATIENCE_S = 60
+IMAGE = Path(__file__).parents[3] / "packaging/image"
+SEARCH_PATH = f"{Path(sys.executable).parent}:{os.defpath}"
 
 
 class Container:
-    """`logctl node start --from-env`, which runs from the beginning of a `with` block to its end."""
+    """The image's command, which runs from the beginning of a `with` block to its end."""
 
-    def __init__(self, root: Path, variables: Mapping[str, str]) -> None:
+    def __init__(self, root: Path, variables: Mapping[str, str], script: Path = IMAGE / "run") -> None:
         root.mkdir(parents=True, exist_ok=True)
         self.root = root
-        self._variables = {**variables, ROOT_VARIABLE: str(root)}
+        self._variables = {**variables, ROOT_VARIABLE: str(root), "PATH": SEARCH_PATH}
+        self._script = script
         self._log_path = root.with_suffix(".log")
 
     @property
@@ -37,9 +40,9 @@ class Container:
         assert self._process.poll() is None, self.log
 
     def __enter__(self) -> Container:
-        inherited = {name: text for name, text in os.environ.items() if name.startswith(("PATH", "PYTHON", "XDG_"))}
+        inherited = {name: text for name, text in os.environ.items() if name.startswith(("PYTHON", "XDG_"))}
         guard = ["setpriv", "--pdeathsig", "KILL"] if shutil.which("setpriv") else []
-        command = [*guard, sys.executable, "-m", "logctl", "node", "start", "--from-env"]
+        command = [*guard, "bash", self._script]
         with self._log_path.open("wb") as log:
             self._process = subprocess.Popen(command, env=inherited | self._variables, stdout=log, stderr=log)
         return self
@@ -59,6 +62,11 @@ def mount(root: Path, path: str, content: str | bytes) -> Path:
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_bytes(content.encode() if isinstance(content, str) else content)
     return file
+
+
+def mount_volumes(root: Path, *paths: str) -> None:
+    """Write the container's mount table, with a volume at each path."""
+    mount(root, "/proc/self/mountinfo", "".join(f"2 1 8:1 /volume {path} rw - ext4 /dev/a rw\n" for path in paths))
 
 
 def write_order(client: Mapping[str, Any], replicas: int = 1) -> None:

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import random
 import socket
 from pathlib import Path
 
 import pytest
-from support.clusters.containers import mount
+from support.clusters.containers import mount, mount_volumes
 from support.command_runner import run_command
 
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.engine.config.catalogue import broker_settings
 from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.settings import ListenerSettings
@@ -57,7 +58,7 @@ def test_no_variable_gives_one_node_on_9092(tmp_path: Path) -> None:
     ]
     assert (settings.node_id, settings.is_broker, settings.is_controller) == (1, True, True)
     assert settings.log_dirs == [f"{tmp_path}/tmp/kraft-combined-logs"]
-    assert container(tmp_path, CLUSTER_ID="")[1:] == (DEFAULT_CLUSTER_ID, [])
+    assert container(tmp_path, CLUSTER_ID="")[1:4] == ("", [], DEFAULT_CLUSTER_ID)
 
 
 def test_a_node_with_roles_gets_the_defaults_of_the_broker_not_of_the_default_file(tmp_path: Path) -> None:
@@ -103,7 +104,7 @@ def test_the_lines_of_a_secret_do_not_become_names(text: str) -> None:
 
 
 def test_variables_without_effect_are_named_once_and_without_values(tmp_path: Path) -> None:
-    names = ["KAFKA_HEAP_OPTS", "KAFKA_OPTS", "KAFKA_JMX_PORT", "KAFKA_LOG4J_LOGGERS", "KAFKA_CFG_NODE_ID"]
+    names = ["KAFKA_HEAP_OPTS", "KAFKA_OPTS", "KAFKA_JMX_PORT", "KAFKA_LOG4J_LOGGERS", "KAFKA_CFG_NODE"]
     names += ["KAFKA_CONFLUENT_LICENSE", "KAFKA_CLIENT_PASSWORDS", "KAFKA_CLUSTER_ID", "KAFKA_NUM_PARTITION"]
     names += ["KAFKA_ZOOKEEPER_CONNECT", "KAFKA_SSL_KEY_CREDENTIALS"]
     made = container(tmp_path, **CONTROLLER, **dict.fromkeys(names, "s3cret"))
@@ -133,10 +134,12 @@ def test_a_listeners_name_with_one_underscore_gets_the_right_spelling(tmp_path: 
 @pytest.mark.parametrize(
     ("variables", "named"),
     [
-        ({"KAFKA_CFG_PROCESS_ROLES": "broker"}, "Bitnami"),
-        ({"KAFKA_CFG_AUTHORIZER_CLASS_NAME": "s3cret", **VOTER}, "KAFKA_CFG_AUTHORIZER_CLASS_NAME"),
-        ({"KAFKA_CFG_SSL_KEY_PASSWORD": "s3cret", **VOTER}, "KAFKA_CFG_SSL_KEY_PASSWORD"),
-        ({"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "A:SASL_PLAINTEXT", **VOTER}, "KAFKA_CFG_LISTENER_SECURITY"),
+        ({"KAFKA_CFG_AUTHORIZER_CLASS_NAME": "com.example.Authorizer", **VOTER}, "KAFKA_CFG_AUTHORIZER_CLASS_NAME"),
+        ({"KAFKA_CFG_LISTENERS": "SSL://:9092", "KAFKA_CERTIFICATE_PASSWORD": "s3cret"}, "keystore"),
+        ({"KAFKA_CLIENT_USERS": "a,b", "KAFKA_CLIENT_PASSWORDS": "s3cret", **SASL}, "KAFKA_CLIENT_USERS"),
+        ({"KAFKA_ENABLE_KRAFT": "yes", "KAFKA_NODE_ID_COMMAND": "echo 1"}, "KAFKA_NODE_ID_COMMAND"),
+        ({"KAFKA_CFG_ZOOKEEPER_CONNECT": "a:2181", "KAFKA_CFG_DEFAULT_REPLICATION_FACTOR": "3"}, "several brokers"),
+        ({"KAFKA_ZOOKEEPER_CONNECT": "a:2181", "KAFKA_ADVERTISED_HOST_NAME": "b"}, "KAFKA_ADVERTISED_LISTENERS"),
         ({"KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181", "KAFKA_BROKER_ID": "2"}, "KRaft"),
         ({"KAFKA_AUTHORIZER_CLASS_NAME": "com.example.Authorizer"}, "KAFKA_AUTHORIZER_CLASS_NAME"),
         ({"KAFKA_OPTS": "-Xss1m -Djava.security.manager"}, "java.security.manager"),
@@ -199,7 +202,58 @@ def test_a_jaas_file_without_a_known_module_is_refused(tmp_path: Path, text: str
 def test_a_volume_is_formatted_once_and_only_for_its_own_cluster(tmp_path: Path) -> None:
     assert len(format_if_new(container(tmp_path, CLUSTER_ID="first"))) == 1
     assert format_if_new(container(tmp_path, CLUSTER_ID="first")) == []
-    assert "CLUSTER_ID=first" in refusal(tmp_path)
+    assert "CLUSTER_ID=first" in refusal(tmp_path, CLUSTER_ID="second")
+    assert format_if_new(container(tmp_path)) == []
+
+
+def test_bitnamis_cluster_id_applies_only_to_a_new_volume(tmp_path: Path) -> None:
+    assert "cluster first" in format_if_new(container(tmp_path, KAFKA_KRAFT_CLUSTER_ID="first"))[0]
+    assert format_if_new(container(tmp_path, KAFKA_KRAFT_CLUSTER_ID="second")) == []
+
+
+def test_bitnamis_names_are_settings_below_apaches(tmp_path: Path) -> None:
+    assert texts(tmp_path, KAFKA_BROKER_RACK="a", KAFKA_CFG_BROKER_RACK="b")["broker.rack"] == "a"
+    assert setting_name("KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH") == "listener.name.sasl_ssl.ssl.client.auth"
+
+
+def test_bitnamis_certificates_require_those_of_clients(tmp_path: Path) -> None:
+    mount(tmp_path, "/bitnami/kafka/config/certs/kafka.keystore.jks", "")
+    assert texts(tmp_path, **TLS)["ssl.client.auth"] == "required"
+    assert texts(tmp_path, **TLS, KAFKA_TLS_CLIENT_AUTH="none")["ssl.client.auth"] == "none"
+
+
+def test_a_file_for_confluent_local_needs_no_roles(tmp_path: Path) -> None:
+    listeners = "PLAINTEXT://a:1,CONTROLLER://a:2,PLAINTEXT_HOST://a:3"
+    assert checked(tmp_path, KAFKA_LISTENERS=listeners, KAFKA_CONTROLLER_QUORUM_VOTERS="1@a:2").node_id == 1
+
+
+def test_a_broker_that_asks_zookeeper_for_an_id_is_node_1(tmp_path: Path) -> None:
+    assert checked(tmp_path, KAFKA_ZOOKEEPER_CONNECT="a:2181", KAFKA_BROKER_ID="-1").node_id == 1
+
+
+def test_existing_data_comes_before_an_empty_volume_and_a_second_folder_is_refused(tmp_path: Path) -> None:
+    format_if_new(container(tmp_path))
+    mount_volumes(tmp_path, "/var/lib/kafka/data")
+    assert checked(tmp_path).log_dirs == [f"{tmp_path}/tmp/kraft-combined-logs"]
+    volume = f"{tmp_path}/var/lib/kafka/data"
+    assert "KAFKA_LOG_DIRS" in refusal(tmp_path, KAFKA_CFG_LOG_DIRS=volume)
+    format_if_new(container(tmp_path, KAFKA_LOG_DIRS=volume))
+    assert f"kraft-combined-logs and {volume}" in refusal(tmp_path)
+    assert checked(tmp_path, KAFKA_METADATA_LOG_DIR=volume).log_dirs == [f"{tmp_path}/tmp/kraft-combined-logs"]
+
+
+def test_the_data_of_a_zookeeper_cluster_is_refused(tmp_path: Path) -> None:
+    file = mount(tmp_path, "/var/lib/kafka/data/meta.properties", "version=0\nbroker.id=1\ncluster.id=a")
+    assert "cluster with ZooKeeper" in refusal(tmp_path, KAFKA_ZOOKEEPER_CONNECT="a:2181")
+    assert list(file.parent.iterdir()) == [file]
+
+
+def test_the_owner_of_a_closed_volume_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    owner = tmp_path.stat().st_uid
+    monkeypatch.setattr(os, "getuid", lambda: owner + 1)
+    monkeypatch.setattr(os, "access", lambda path, mode: False)
+    with pytest.raises(OperationFailed, match=f"belongs to user {owner}"):
+        format_if_new(container(tmp_path))
 
 
 def test_the_ids_of_static_voters_cannot_change_once_the_log_has_records(tmp_path: Path) -> None:
