@@ -28,6 +28,8 @@ IMPLIED: Final = "implied"
 for programs leaves them out of `changes`."""
 SAVE_FIRST: Final = "save_first"
 """In the arguments of a step that deletes records: where the records are saved before the step is sent."""
+EMPTIED_TOPIC: Final = "emptied_topic"
+"""In the arguments of a service's step: the topic of which the step deletes all records."""
 
 
 class Change(NamedTuple):
@@ -62,6 +64,13 @@ class Step(NamedTuple):
     about: tuple[Resource, ...] = ()
     undo: Undo | None = None
     gates: tuple[str, ...] = ()
+
+    @property
+    def trimmed_topics(self) -> list[str]:
+        """The topics that lose records in this step, and remain."""
+        if self.action == "log.trim":
+            return list(dict.fromkeys(str(topic) for topic, *_ in self.arguments["cuts"]))
+        return [str(self.arguments[EMPTIED_TOPIC])] if EMPTIED_TOPIC in self.arguments else []
 
 
 class Plan(NamedTuple):

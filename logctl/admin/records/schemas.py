@@ -222,6 +222,18 @@ class RecordSchemas:
         with self._lock:
             self._ask(lambda registry: (source := registry.schema(schema_id)) and registry.register(subject, source))
 
+    def objections(self, subject: str, schema: SchemaSource | int) -> list[str]:
+        """Return why the subject would refuse the schema, or the schema with this id. Raises as `of_id`."""
+
+        def check(registry: SchemaRegistryClient) -> list[str]:
+            source = registry.schema(schema) if isinstance(schema, int) else schema
+            if source is None or registry.lookup(subject, source):
+                return []
+            return registry.objections(subject, source, self._warn) or []
+
+        with self._lock:
+            return self._ask(check)
+
     def _watched(self, registered: RegisteredCodec) -> RegisteredCodec:
         """Returns the codec, which now warns of ambiguous message indexes."""
         if registered.schema.ambiguity:

@@ -69,7 +69,7 @@ PLUGIN = Plugin(
         ".mirror.admin.health:mirror_causes",
         cause_kinds=("mirror-stopped", "mirror-behind"),
     ),
-    consequences={"log": ".mirror.admin.trimmed_copies:of_trimmed_copies"},
+    consequences=dict.fromkeys(("log", "definition"), ".mirror.admin.trimmed_copies:of_trimmed_copies"),
     filter_backlogs=".mirror.admin.health:without_mirrored_groups",
     group_prefix=".mirror.model.names:GROUP_PREFIX",
     topics=(

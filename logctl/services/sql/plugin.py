@@ -4,6 +4,7 @@ from logctl.admin.plugins import (
     Plugin,
     QueryField,
     ResourceKind,
+    RuledAction,
     ServiceCheck,
     ServiceCommand,
     ServiceKind,
@@ -54,7 +55,11 @@ PLUGIN = Plugin(
             implies=("acl",),  # the ACLs of the SQL service follow the query
         ),
         ResourceKind("flink-job", observe=".sql.admin.definition_plans:observe_jobs", shown_by="sql query list"),
-        ResourceKind("definition", ".sql.admin.definition_actions"),
+        ResourceKind(
+            "definition",
+            ".sql.admin.definition_actions",
+            ruled_actions=(RuledAction("definition.delete_results", "topic", "emptied_topic", is_deletion=True),),
+        ),
         ResourceKind("rows", ".sql.admin.insert_values"),
     ),
     check=ServiceCheck(

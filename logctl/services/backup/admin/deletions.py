@@ -43,8 +43,8 @@ def _deleted_topic(step: Step) -> str:
     """Return the topic whose records the step deletes without saving them, or ''."""
     if SAVE_FIRST in step.arguments:
         return ""
-    if step.action == "log.trim":
-        return str(step.arguments["cuts"][0][0])
+    if trimmed := step.trimmed_topics:
+        return trimmed[0]
     return str(step.arguments["name"]) if step.action == "topic.delete" else ""
 
 

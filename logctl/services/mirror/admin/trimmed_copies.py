@@ -15,7 +15,7 @@ from logctl.services.mirror.model.names import mirror_names
 
 def of_trimmed_copies(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each active mirror whose copies the plan trims."""
-    topics = {topic for step in plan.steps if step.action == "log.trim" for topic, *_ in step.arguments["cuts"]}
+    topics = {topic for step in plan.steps for topic in step.trimmed_topics}
     cluster, deadline = session.cluster, session.deadline
     for name in mirror_names(topic.name for topic in cluster.refresh(deadline, None).topics) if topics else ():
         from logctl.services.mirror.model.control import read_control

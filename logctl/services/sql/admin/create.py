@@ -18,7 +18,6 @@ from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.description import Support, description_of
 from logctl.client.names import MisspelledTopic, check_name
-from logctl.client.positions import ranges
 from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
 from logctl.services.sql.admin import new_queries
 from logctl.services.sql.admin.answer import SqlOptions
@@ -202,12 +201,15 @@ class _DefinitionDraft:
             self._keep(existing, statement, is_same=False)
             return
         plan = with_input_precision(plan, self._latest_type)
-        query = self._new_query(entry, plan)
+        query = self._new_query(entry, plan)._replace(foreign_ends=())
         is_planned = plan.sink.topic in self._new_topics
         if existing is not None:
             settings = {name: self._settings_of(name) for name in query.input_topics}
             query = self._replacements.replace_query(existing, query, settings)
         self._prepare_sink(query, plan, statement.properties, is_replaced=existing is not None)
+        if existing is None and plan.sink.topic not in self._new_topics:
+            used = new_queries.existing_topic(self._session, plan.sink.topic)
+            query = query._replace(foreign_ends=self._check_used_topic(plan.sink, used))
         topic = None if is_planned else self._new_topics.get(plan.sink.topic)
         if topic is not None and topic.partitions and plan.sink.kind == "TABLE" and query.engine == "logctl":
             query = query._replace(sink_partitions=topic.partitions, has_own_topic=True)
@@ -381,15 +383,16 @@ class _DefinitionDraft:
         if query.engine == "flink":
             properties = _with_flink_partitions(plan, properties)
         if self._use_topic(plan.sink, properties):
-            if name not in self._new_topics and not is_replaced:
-                self._warn_about_used_topic(plan.sink, new_queries.existing_topic(self._session, name))
+            if is_replaced and (lacking := self._lacking_settings(query, plan, self._settings_of(name))):
+                flags = " ".join(f"--config {setting}={value}" for setting, value in lacking.items())
+                self._warnings.append(
+                    f"compaction may remove updates of {label(plan.sink)} before they are read; "
+                    f"to keep them for an hour, first run `logctl topic alter {name} {flags}`"
+                )
             return
         partitions, replicas = self._shape(source) or (None, None)
         settings = result_settings(plan.sink, properties.retention_ms, self._settings_of(source))
-        if settings["cleanup.policy"] == "compact" and not (query.merges_updates or plan.emit_final):
-            description = description_of(self._session.cluster, self._session.deadline)
-            if all(description.topic_setting(setting).support is not Support.REFUSED for setting in KEPT_UPDATES):
-                settings |= KEPT_UPDATES
+        settings |= self._lacking_settings(query, plan, settings)
         brokers = len(self._session.cluster.brokers)
         if properties.replicas is None and replicas is not None and replicas > brokers:
             self._warnings.append(
@@ -401,6 +404,15 @@ class _DefinitionDraft:
         self._new_topics[name] = CreateTopic(
             name, properties.partitions or partitions, properties.replicas or replicas, settings
         )
+
+    def _lacking_settings(self, query: QueryDefinition, plan: QueryPlan, settings: dict[str, str]) -> dict[str, str]:
+        """Return the settings that a result topic needs besides `settings`, so that its readers get every update."""
+        if settings.get("cleanup.policy") != "compact" or query.merges_updates or plan.emit_final:
+            return {}
+        description = description_of(self._session.cluster, self._session.deadline)
+        if any(description.topic_setting(name).support is Support.REFUSED for name in KEPT_UPDATES):
+            return {}
+        return {name: value for name, value in KEPT_UPDATES.items() if name not in settings}
 
     def _shape(self, name: str) -> tuple[int | None, int | None] | None:
         """Partitions and replicas; None if the topic neither exists nor will be created."""
@@ -439,10 +451,10 @@ class _DefinitionDraft:
             near = f"{error.hint} Otherwise " if isinstance(error, MisspelledTopic) else ""
             raise OperationFailed(error.message, f"{near}add PARTITIONS to WITH (...) to create the topic") from None
 
-    def _warn_about_used_topic(self, sink: SqlRelation, topic: Topic) -> None:
-        session = self._session
-        partitions = [(topic.name, partition.number) for partition in topic.partitions]
-        if any(end > first for first, end in ranges(session.cluster, partitions, False, session.deadline).values()):
+    def _check_used_topic(self, sink: SqlRelation, topic: Topic) -> tuple[int, ...]:
+        """Warn about an existing result topic. Return its end offsets if it has records."""
+        held = new_queries.record_ranges(self._session, topic)
+        if has_records := any(end > first for first, end in held):
             effect = "will be there twice" if sink.kind == "STREAM" else "stay as stale rows unless their key recurs"
             self._warnings.append(
                 f"topic {topic.name} already holds records, which will become part of {label(sink)}, so the results "
@@ -457,6 +469,7 @@ class _DefinitionDraft:
             self._warnings.append(
                 f"topic {topic.name} does not set cleanup.policy=compact, so retention may delete rows of {label(sink)}"
             )
+        return tuple(end for _, end in held) if has_records else ()
 
 
 def _difference(topic: str, shape: Sequence[int | None], properties: WithProperties) -> str:

@@ -66,7 +66,7 @@ class DeclaredNames:
         if self._writers_of(relation):
             from logctl.services.sql.admin.writer_checks import upstream_queries
 
-            queries = upstream_queries(self._definitions, relation.topic)
+            queries = upstream_queries(self._definitions.queries.values(), relation.topic)
             self.notices |= dict.fromkeys(self._writers.notices(relation, queries))
             sources += [source for query in queries for source in query.inputs]
         for source in sources:

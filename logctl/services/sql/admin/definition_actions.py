@@ -30,7 +30,7 @@ from logctl.services.sql.admin.definition_rules import (
 )
 from logctl.services.sql.admin.definition_store import WRITER_ID, read_definitions, update_definitions
 from logctl.services.sql.admin.query_rights import refuse_author_without_rights, revoke_unused
-from logctl.services.sql.admin.result_deletion import delete_results
+from logctl.services.sql.admin.result_deletion import CheckRightsArguments, check_rights, delete_results
 from logctl.services.sql.model.definitions import (
     DEFINITIONS_TOPIC,
     QueryDefinition,
@@ -66,6 +66,11 @@ def _rehearse(cluster: Cluster, deadline: Deadline) -> Outcomes:
     if not cluster.refresh(deadline, (DEFINITIONS_TOPIC,)).topics[0].error_code:
         check_write_rights(cluster, DEFINITIONS_TOPIC, WRITER_ID, deadline)
     return {}
+
+
+def _check_rights(session: Session, arguments: CheckRightsArguments, dry: bool) -> Outcomes:
+    check_rights(session, arguments)
+    return _rehearse(session.cluster, session.deadline)
 
 
 def _edit(session: Session, arguments: EditArguments, dry: bool) -> Outcomes:
@@ -175,6 +180,7 @@ def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outco
 
 
 ACTIONS: Final = {
+    "check_rights": _check_rights,
     "delete_results": delete_results,
     "edit": _edit,
     "pause": partial(_set_paused, True),

@@ -122,19 +122,16 @@ def _drop_findings(subject: str, status: QueryStatus, now_ms: int, *, may_warn: 
 def _merge_findings(queries: Sequence[QueryDefinition]) -> Iterator[HealthFinding]:
     """Yield a warning for each query whose merged updates are read as a stream or joined to a stream, also by way of
     other tables. Queries of tables alone reach the same rows with merged updates."""
-    for writer in (query for query in queries if query.merges_updates):
-        topics, affected = [writer.sink.topic], set()
-        for topic in topics:
-            for reader in (query for query in queries if topic in query.input_topics):
-                if any(relation.kind == "STREAM" for relation in reader.inputs):
-                    affected.add(reader.id)
-                elif reader.sink.topic not in topics:
-                    topics.append(reader.sink.topic)
-        if affected:
-            readers = ", ".join(sorted(affected))
-            sentence = f"the query merges its updates, so the results of {readers} depend on how the records arrive"
-            hint = f"create the query of {writer.sink.name} again without SET 'cache.max.bytes.buffering'"
-            yield _warning(f"query {writer.id}", sentence, hint)._replace(code=QueryCode.MERGED_UPDATES)
+    from logctl.services.sql.admin.merged_inputs import MergingWriter, merging_writers
+
+    readers: dict[MergingWriter, list[str]] = {}
+    for reader in queries:
+        if any(relation.kind == "STREAM" for relation in reader.inputs):
+            for writer in merging_writers(queries, reader.input_topics, with_former=False):
+                readers.setdefault(writer, []).append(reader.id)
+    for writer, ids in readers.items():
+        sentence = f"the query {writer.reason}, so the results of {', '.join(ids)} depend on how the records arrive"
+        yield _warning(f"query {writer.query_id}", sentence, writer.remedy)._replace(code=QueryCode.MERGED_UPDATES)
 
 
 def query_causes(unexplained: Unexplained) -> Iterator[Cause]:

@@ -85,6 +85,13 @@ def start_offsets(
     }
 
 
+def record_ranges(session: Session, topic: Topic) -> list[tuple[int, int]]:
+    """Return the first offset and the end offset of each partition, by its number."""
+    partitions = [(topic.name, number) for number in range(len(topic.partitions))]
+    held = ranges(session.cluster, partitions, False, session.deadline)
+    return [held[partition] for partition in partitions]
+
+
 def table_topics(inputs: Sequence[SqlRelation], *, is_skipping: bool) -> set[str]:
     """Raises UsageError if a stream that is to skip records shares its topic with a table."""
     whole = {relation.topic for relation in inputs if relation.kind == "TABLE"}

@@ -69,8 +69,7 @@ def push_query(
     session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None, derived: Collection[str] = ()
 ) -> SqlAnswer:
     """`derived`: the topics that continuous queries write. The start offsets are fixed when this returns."""
-    if options.idle_wait_ms is not None:
-        plan = plan._replace(has_partition_time=False)
+    plan = plan.with_idle_wait(options.idle_wait_ms)
     with ExitStack() as resources:
         folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
         database = resources.enter_context(open_database(Path(folder), memory_bytes=options.memory_bytes))

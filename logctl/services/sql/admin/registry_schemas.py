@@ -36,6 +36,7 @@ from logctl.wire.records import read_header_section
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.schemas.avro.types import AvroType
+    from logctl.schemas.registry_client import SchemaSource
     from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 _HEADER_BYTES: Final = 5
@@ -305,9 +306,7 @@ class _RegistrySchemas:
     def encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
         The function raises ValueError for a row that the schema cannot hold."""
-        from logctl.schemas.registry_client import SchemaSource
         from logctl.services.sql.model.row_payloads import own_payloads
-        from logctl.services.sql.model.row_schemas import json_schema_text, schema_text
 
         latest = self._latest(part.subject)
         if latest is not None:
@@ -317,24 +316,40 @@ class _RegistrySchemas:
             if latest is None or latest.id != schema_id:
                 self._registry().register_id(part.subject, schema_id)  # Confluent's converters look for its version
             return named
-        schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == part.format)
-        is_earlier = (
-            latest is not None and part.format == "JSON_SR" and _has_earlier_spelling(latest, part.name.title())
-        )
-        if is_earlier or (latest is not None and part.has_connect_times and _has_finer_times(latest)):
-            part = part.with_microseconds()  # the subject's consumers would misread another unit
-        text = schema_text(part)
-        if is_earlier:
-            text = json_schema_text(part.root_type, part.options.schema_name or part.name.title(), for_java=False)
-        if latest and not _has_text(latest, text) and callable(encoder := _foreign_encoder(latest, part)):
-            return encoder
-        return own_payloads(self._registry().register(part.subject, SchemaSource(schema_type, text)), part)
+        part, schema = _writing_schema(part, latest)
+        return schema if callable(schema) else own_payloads(self._registry().register(part.subject, schema), part)
+
+    def objections(self, part: RecordPart) -> list[str]:
+        if (latest := self._latest(part.subject)) is None:
+            return []
+        _refuse_rules(latest, f"the schema of subject {part.subject}")
+        schema = _writing_schema(part, latest)[1] if part.options.schema_id is None else part.options.schema_id
+        return [] if callable(schema) else self._registry().objections(part.subject, schema)
 
     def _latest(self, subject: str) -> RegisteredCodec | None:
         try:
             return self._registry().of_subject(subject)
         except UnknownSubject:
             return None
+
+
+def _writing_schema(
+    part: RecordPart, latest: RegisteredCodec | None
+) -> tuple[RecordPart, SchemaSource | Callable[[str], bytes]]:
+    """Return the part as it is written, and either the schema to register or the encoder in the latest schema."""
+    from logctl.schemas.registry_client import SchemaSource
+    from logctl.services.sql.model.row_schemas import json_schema_text, schema_text
+
+    schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == part.format)
+    is_earlier = latest is not None and part.format == "JSON_SR" and _has_earlier_spelling(latest, part.name.title())
+    if is_earlier or (latest is not None and part.has_connect_times and _has_finer_times(latest)):
+        part = part.with_microseconds()  # the subject's consumers would misread another unit
+    text = schema_text(part)
+    if is_earlier:
+        text = json_schema_text(part.root_type, part.options.schema_name or part.name.title(), for_java=False)
+    if latest and not _has_text(latest, text) and callable(encoder := _foreign_encoder(latest, part)):
+        return part, encoder
+    return part, SchemaSource(schema_type, text)
 
 
 def _root_type(registered: RegisteredCodec, message: str | None = None, *, as_connect: bool = False) -> ColumnType:

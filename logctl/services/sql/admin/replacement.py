@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed
@@ -24,7 +25,8 @@ from logctl.services.sql.admin.definition_rules import (
     refuse_users,
 )
 from logctl.services.sql.admin.query_rights import revoke_plan
-from logctl.services.sql.admin.result_deletion import deletion_plan
+from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.admin.result_deletion import deletion_plan, rights_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.evolution import continued_query
@@ -67,7 +69,6 @@ class Replacements:
             raise OperationFailed(message, "give the query's result another name, or use INSERT INTO")
         if new.engine == "logctl" and new_queries.has_earlier_service(self._session):
             raise OperationFailed(EARLIER_SERVICE, UPGRADE_SERVICE)
-        self.warnings += _schema_warnings(old, new.sink)
         topic = new_queries.find_topic(self._session, old.topic)
         if query is not None:
             del self._draft.queries[query.id]
@@ -79,22 +80,64 @@ class Replacements:
                 and self.emptied_topics.isdisjoint(new.input_topics)
                 and (continued := continued_query(query, new))
             ):
+                self._check_schemas(old, continued)
                 self._continued.append(query)
                 return continued
             self._ended.append(query)
+        self._check_schemas(old, new)
         if topic is None:
             return new
+        self._check_other_writers(old, topic, old_id)
         self._deletions.append(deletion_plan(self._session, topic, old_id, new.id))
         users = {user.id for user in self._draft.queries.values() if old.topic in (*user.input_topics, user.sink.topic)}
         self._users.append((old, users))
         self.warnings.append(
             f"{label(old)} is emptied and computed again: consumers of topic {old.topic} get the results a second time"
             + (", and no tombstones for the rows that are gone" if old.kind == "TABLE" else "")
+            + "; rows from INSERT and from other producers are lost"
         )
         self.warnings += _loss_warnings(query, new, input_settings)
         self.emptied_topics.add(old.topic)
         is_placed = old.kind == "TABLE" and new.engine == "logctl"
         return new._replace(sink_partitions=len(topic.partitions), has_own_topic=True) if is_placed else new
+
+    def _check_schemas(self, old: SqlRelation, new: QueryDefinition) -> None:
+        """Raise OperationFailed if the registry would refuse the new results. Flink makes its own schemas."""
+        for before, part in zip(record_parts(old), record_parts(new.sink), strict=True):
+            if part.format not in SCHEMA_FORMATS or not part.columns or part == before:
+                continue
+            remedy = "change the subject's level with `logctl schema compatibility`"
+            if new.engine == "flink":
+                self.warnings.append(
+                    f"subject {part.subject} may need a new schema; if the registry refuses that schema, the query "
+                    f"writes nothing until you {remedy}"
+                )
+            elif objections := registry_schemas(self._session).objections(part):
+                message = f"the new schema of {label(old)} is incompatible with subject {part.subject}: {objections[0]}"
+                raise OperationFailed(message, f"keep the columns compatible, or first {remedy}")
+
+    def _check_other_writers(self, old: SqlRelation, topic: Topic, query_id: str) -> None:
+        """Raise OperationFailed if the topic is known to have records that the query has not written."""
+        problem = f"{label(old)} cannot be computed again, because that would delete"
+        other_way = "give the new query another name and topic"
+        for relation in self._draft.relations.values():
+            if relation.is_source and relation.topic == topic.name:
+                message = f"{problem} the records of the SOURCE {label(relation)}, which shares topic {topic.name}"
+                raise OperationFailed(message, f"{other_way}, or first DROP {label(relation)}")
+        query = self._stored.queries.get(query_id)
+        ends = query.foreign_ends if query else self._stored.retired_foreign_ends.get(query_id)
+        if ends is None and not (query and query.has_own_topic):
+            self.warnings.append(
+                f"query {query_id} is of an earlier release, so it is unknown whether topic {topic.name} had records "
+                "before that query; such records are deleted too, and are not computed again"
+            )
+        elif ends:
+            held = new_queries.record_ranges(self._session, topic)
+            if any(first < min(end, foreign_end) for (first, end), foreign_end in zip(held, ends, strict=False)):
+                raise OperationFailed(
+                    f"{problem} the records that topic {topic.name} had before the {old.kind.lower()} was created",
+                    f"{other_way}, or first delete all records with `logctl topic trim {topic.name} --to-latest`",
+                )
 
     def _own_query(self, relation: SqlRelation) -> QueryDefinition | None:
         return next((query for query in self._draft.writers_of(relation.name) if not query.is_insert), None)
@@ -122,21 +165,13 @@ class Replacements:
         apply_edit(after, edit._replace(terminated_queries=end.terminated_queries))
         after.queries |= {query.id: query for query in self._ended}
         return [
+            *([rights_plan(edit.new_queries, self.emptied_topics)] if self._ended or self._deletions else ()),
             *stop_plans(session, self._ended),
             edit_plan(end, self._stored),
             *self._deletions,
             edit_plan(edit, self._stored),
             revoke_plan(session.cluster, end.terminated_queries, after, session.deadline),
         ]
-
-
-def _schema_warnings(old: SqlRelation, new: SqlRelation) -> Iterator[str]:
-    for before, part in zip(record_parts(old), record_parts(new), strict=True):
-        if part.format in SCHEMA_FORMATS and (part.format, part.columns) != (before.format, before.columns):
-            yield (
-                f"subject {part.subject} needs a new schema; if the registry refuses that schema, the query writes "
-                "nothing until you change the subject's level with `logctl schema compatibility`"
-            )
 
 
 def _loss_warnings(

@@ -7,15 +7,22 @@ settings, its ACLs and its consumers' offsets.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Final, TypedDict
+from typing import Any, Final, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.delete_records import TrimArguments, trim, trim_before
-from logctl.admin.topics.trim_policy import OwnSettings, check_policy_change, compacted_topics, restoring_step
+from logctl.admin.topics.trim_policy import (
+    CompactedTopic,
+    OwnSettings,
+    check_policy_change,
+    compacted_topics,
+    restoring_step,
+)
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.deadline import Backoff, now_ms
 from logctl.client.positions import END
@@ -25,7 +32,8 @@ from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
 from logctl.services.sql.admin.definition_plans import QUERY
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
 from logctl.services.sql.admin.new_queries import existing_topic, refuse_reserved_topic
-from logctl.services.sql.admin.query_rights import lacks_operation
+from logctl.services.sql.admin.query_rights import lacks_operation, refuse_author_without_rights
+from logctl.services.sql.model.definitions import QueryDefinition, query_document, query_from
 from logctl.services.sql.model.status import STALE_AFTER_MS, query_group
 
 _STOP_WAIT_S: Final = 2 * STALE_AFTER_MS / 1000
@@ -33,17 +41,36 @@ _REPEAT: Final = "check the queries with `logctl sql query list`, and repeat the
 
 
 class DeleteResultsArguments(TypedDict):
-    topic: str
+    emptied_topic: str
     topic_id: str
     old_query: str
     new_query: str
     own_settings: OwnSettings | None  # of a compacted topic
 
 
-def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str) -> Plan:
-    """Plan the deletion. Raises AccessDenied now, so that a missing right does not leave the topic without a query."""
-    cluster, deadline, name = session.cluster, session.deadline, topic.name
-    refuse_reserved_topic(session, name, topic)
+class CheckRightsArguments(TypedDict):
+    queries: list[dict[str, Any]]
+    topics: list[str]
+
+
+def rights_plan(queries: Sequence[QueryDefinition], topics: Iterable[str]) -> Plan:
+    """Plan the check that precedes the end of the old queries: another login may run a saved plan."""
+    arguments = CheckRightsArguments(queries=list(map(query_document, queries)), topics=sorted(topics))
+    sentence = "check the rights to delete the old results and to define the new queries"
+    about = tuple(Resource(QUERY, query.id) for query in queries)
+    return Plan("", steps=(Step("definition.check_rights", sentence, arguments, about=about),))
+
+
+def check_rights(session: Session, arguments: CheckRightsArguments) -> None:
+    """Raise AccessDenied unless this login may finish the replacement."""
+    refuse_author_without_rights(session.cluster, list(map(query_from, arguments["queries"])), session.deadline)
+    for name in arguments["topics"]:
+        _check_deletion(session, name)
+
+
+def _check_deletion(session: Session, name: str) -> CompactedTopic | None:
+    """Raise AccessDenied unless this login may empty the topic. Return the settings of a compacted topic."""
+    cluster, deadline = session.cluster, session.deadline
     allowed = topic_operations(cluster, [name], deadline).get(name, -1)
     if any(lacks_operation(allowed, operation) for operation in ("delete", "describe-configs")):
         raise AccessDenied(
@@ -51,9 +78,18 @@ def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str
             "ask an administrator to grant these rights with `logctl acl grant`, or to run the statement",
         )
     read_statuses(cluster, deadline, now_ms())  # the step needs this right too
-    compacted = compacted_topics(session, [name]).get(name)
+    if compacted := compacted_topics(session, [name]).get(name):
+        check_policy_change(session, name, compacted.own)
+    return compacted
+
+
+def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str) -> Plan:
+    """Plan the deletion. Raises AccessDenied."""
+    name = topic.name
+    refuse_reserved_topic(session, name, topic)
+    compacted = _check_deletion(session, name)
     arguments = DeleteResultsArguments(
-        topic=name,
+        emptied_topic=name,
         topic_id=topic.id_text,
         old_query=old_query,
         new_query=new_query,
@@ -62,7 +98,6 @@ def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str
     sentence = f"wait until query {old_query} has stopped, and delete all records of topic {name}"
     steps = [Step("definition.delete_results", sentence, arguments, Risk.DESTRUCTIVE, (Resource(QUERY, new_query),))]
     if compacted:
-        check_policy_change(session, name, compacted.own)
         restore = restoring_step(name, compacted)
         steps.append(restore._replace(arguments={**restore.arguments, IMPLIED: False}, about=()))
     return Plan("", steps=tuple(steps))
@@ -70,7 +105,7 @@ def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str
 
 def delete_results(session: Session, arguments: DeleteResultsArguments, dry: bool) -> Outcomes:
     """Delete the topic's records. The end offsets are read before the definitions, so no new result is among them."""
-    name = arguments["topic"]
+    name = arguments["emptied_topic"]
     if existing_topic(session, name).id_text != arguments["topic_id"]:
         raise StalePlan(f"topic {name} has been deleted and created again since this change was planned", _REPEAT)
     if dry:

@@ -6,7 +6,7 @@ each query's end offsets are taken after its own writers have reached theirs.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.wording import counted
@@ -18,7 +18,7 @@ from logctl.services.sql.admin.query_drops import drops_text, with_committed_cou
 from logctl.services.sql.admin.query_positions import QueryPosition, checkpoint_text, query_positions
 from logctl.services.sql.admin.query_reads import QueryCondition, query_conditions
 from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.status import QueryStatus
 from logctl.wire.special_timestamps import LATEST
 
@@ -31,10 +31,10 @@ _CHECKPOINT_S: Final = 2.0
 _ADVANCING: Final = ("running", "starting")
 
 
-def upstream_queries(definitions: SqlDefinitions, topic: str) -> list[QueryDefinition]:
+def upstream_queries(queries: Iterable[QueryDefinition], topic: str) -> list[QueryDefinition]:
     """Return the queries whose results reach the topic, each after its own writers."""
     writers: dict[str, list[QueryDefinition]] = {}
-    for query in definitions.queries.values():
+    for query in queries:
         writers.setdefault(query.sink.topic, []).append(query)
     ordered: list[QueryDefinition] = []
 

@@ -47,7 +47,10 @@ class QueryDefinition(NamedTuple):
     first step. `has_own_topic`: that topic was created for the table, so no key was placed in another way before.
 
     `merges_updates`: the query has asked to write only the last update of each key in a step. `idle_wait_ms`: how long
-    the query waits for a silent partition, if it has set that; all partitions then share one time."""
+    the query waits for a silent partition, if it has set that; all partitions then share one time.
+
+    `foreign_ends`: the end offsets of the sink's topic if it had records before the sink was created, and otherwise
+    empty. None in a definition of an earlier release, and for INSERT INTO."""
 
     id: str
     statement: str
@@ -64,6 +67,7 @@ class QueryDefinition(NamedTuple):
     has_own_topic: bool = False
     merges_updates: bool = False
     idle_wait_ms: int | None = None
+    foreign_ends: tuple[int, ...] | None = None
 
     def is_merging(self, *, has_readers: bool) -> bool:
         """Return whether steps merge updates. A query of an earlier version does so until a query reads its result."""
@@ -93,6 +97,11 @@ class QueryDefinition(NamedTuple):
         """INSERT INTO ... SELECT. Any other query was created together with its sink."""
         return self.statement.lstrip()[:6].upper() == "INSERT"
 
+    @property
+    def can_change_statement(self) -> bool:
+        """Whether the query is a stream without state in the SQL service, which keeps its id when it is replaced."""
+        return (self.engine, self.sink.kind, len(self.inputs)) == ("logctl", "STREAM", 1)
+
     def start_offset(self, topic: str, partition: int) -> int:
         offsets = self.start_offsets.get(topic, ())
         return offsets[partition] if partition < len(offsets) else 0
@@ -101,7 +110,8 @@ class QueryDefinition(NamedTuple):
 class SqlDefinitions:
     """The table of the definitions topic. `unreadable`: the reason for each key whose last record could not be read;
     such a definition is in neither `relations` nor `queries`, but it has not been removed. `terminated_writers`: by
-    a relation's name, the id of the terminated query that was created with the relation."""
+    a relation's name, the id of the terminated query that was created with the relation. `retired_foreign_ends`: the
+    `foreign_ends` of such queries, by id."""
 
     def __init__(self) -> None:
         self.relations: dict[str, SqlRelation] = {}
@@ -109,6 +119,7 @@ class SqlDefinitions:
         self.unreadable: dict[str, str] = {}
         self.retired_ids: set[str] = set()
         self.terminated_writers: dict[str, str] = {}
+        self.retired_foreign_ends: dict[str, tuple[int, ...] | None] = {}
 
     def apply(self, key: bytes | None, value: bytes | None) -> None:
         """Take the next record of the topic. A record with any other key is ignored."""
@@ -144,7 +155,9 @@ class SqlDefinitions:
     def _apply_retirement(self, query_id: str, value: bytes) -> None:
         self.retired_ids.add(query_id)
         with suppress(KeyError, ValueError, RecursionError):  # the key alone retires the id
-            self.terminated_writers[_field(_document(value), "sink", str)] = query_id
+            document = _document(value)
+            self.terminated_writers[_field(document, "sink", str)] = query_id
+            self.retired_foreign_ends[query_id] = _foreign_ends(document)
 
     @property
     def unreadable_queries(self) -> dict[str, str]:
@@ -165,7 +178,7 @@ class SqlDefinitions:
 def plan_of(query: QueryDefinition) -> QueryPlan:
     """Plan the statement again, against the relations that the query was created with. Raises UsageError."""
     plan = replanned(query, QueryRules(query.version))
-    return plan._replace(sink=query.sink, has_partition_time=plan.has_partition_time and query.idle_wait_ms is None)
+    return plan._replace(sink=query.sink).with_idle_wait(query.idle_wait_ms)
 
 
 def former_rules(query: QueryDefinition) -> list[str]:
@@ -200,7 +213,7 @@ def query_record(query: QueryDefinition) -> tuple[bytes, bytes]:
 
 def retirement_record(query_id: str, query: QueryDefinition | None = None) -> tuple[bytes, bytes]:
     """`query`: the definition, if it is readable."""
-    document = {} if query is None or query.is_insert else {"sink": query.sink.name}
+    document = {} if query is None or query.is_insert else {"sink": query.sink.name, "foreign_ends": query.foreign_ends}
     return (_RETIRED_PREFIX + query_id).encode(), record_value(document)
 
 
@@ -225,6 +238,7 @@ def query_document(query: QueryDefinition) -> dict[str, Any]:
         "sink": relation_document(query.sink),
         "start_offsets": {topic: list(offsets) for topic, offsets in query.start_offsets.items()},
         "topic_ids": dict(query.topic_ids),
+        "foreign_ends": None if query.foreign_ends is None else list(query.foreign_ends),
     }
 
 
@@ -293,7 +307,15 @@ def query_from(document: Any) -> QueryDefinition:
         _optional(document, "has_own_topic", bool) or False,
         _optional(document, "merges_updates", bool) or False,
         _optional(document, "idle_wait_ms", int),
+        _foreign_ends(document),
     )
+
+
+def _foreign_ends(document: Any) -> tuple[int, ...] | None:
+    ends = _optional(document, "foreign_ends", list)
+    if any(type(end) is not int for end in ends or ()):
+        raise ValueError("the field 'foreign_ends' holds a value that is not an offset")
+    return None if ends is None else tuple(ends)
 
 
 def _document(value: bytes, newest_version: int = CURRENT_VERSION) -> Any:

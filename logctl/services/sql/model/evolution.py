@@ -35,10 +35,10 @@ def extends(new: SqlRelation, old: SqlRelation) -> bool:
 def continued_query(old: QueryDefinition, new: QueryDefinition) -> QueryDefinition | None:
     """Return `new` with the id, and thereby the positions, of `old`. None unless both are streams without state."""
     sink = new.sink._replace(version=old.sink.version)  # keys keep their bytes, and so their partitions
-    is_stateless = all(
-        (query.engine, query.sink.kind, len(query.inputs)) == ("logctl", "STREAM", 1) for query in (old, new)
-    )
+    is_stateless = old.can_change_statement and new.can_change_statement
     has_same_input = (new.input_topics, new.topic_ids) == (old.input_topics, old.topic_ids)
     if not (is_stateless and has_same_input and reads_records_of(sink, old.sink)):
         return None
-    return new._replace(id=old.id, sink=sink, start_offsets=old.start_offsets, created_ms=old.created_ms)
+    return new._replace(
+        id=old.id, sink=sink, start_offsets=old.start_offsets, created_ms=old.created_ms, foreign_ends=old.foreign_ends
+    )

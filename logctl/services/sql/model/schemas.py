@@ -77,5 +77,8 @@ class SqlSchemas(Protocol):
     def check_schema_id(self, part: RecordPart) -> None:
         """Raise UsageError unless the part's columns can be written in the schema of its `schema_id`."""
 
+    def objections(self, part: RecordPart) -> list[str]:
+        """Return why the registry would refuse the schema that `encoder` registers. Registers nothing."""
+
     def encoder(self, part: RecordPart) -> Callable[[str], bytes]:
         """Register a schema for the columns. The function turns DuckDB's `to_json` of a row into a payload."""

@@ -13,12 +13,16 @@ a step 6, with different records.
     local token    = committed token    the state is current
     local previous = committed token    the step was not committed in Kafka: the outbox is sent again
     anything else                       the state is of no use, and is restored from the changelog
+
+A step's token begins with `token_prefix`. The outbox of a replaced statement is not sent again: the new statement
+repeats the step.
 """
 
 from __future__ import annotations
 
 import json
 import os
+import zlib
 from collections.abc import Mapping
 from enum import Enum
 from typing import Any, Final, NamedTuple
@@ -27,6 +31,8 @@ from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.positions import TopicPartition
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition
 from logctl.services.sql.model.continuous.replay import StateFingerprint
+from logctl.services.sql.model.definitions import QueryDefinition, query_record
+from logctl.services.sql.model.ksql.rules import QUERY_VERSION
 
 VERSION: Final = 2
 """Version 1 has no changelog."""
@@ -90,8 +96,15 @@ class NewerCheckpoint(ValueError):
     """A later version of logctl has written the checkpoint."""
 
 
-def new_token() -> str:
-    return os.urandom(12).hex()
+def new_token(prefix: str = "") -> str:
+    return prefix + os.urandom(12).hex()[len(prefix) :]
+
+
+def token_prefix(query: QueryDefinition) -> str:
+    """Return a checksum of the definition if CREATE OR REPLACE can have changed it under its id, or else ''."""
+    if not query.can_change_statement or query.version < QUERY_VERSION:
+        return ""
+    return f"{zlib.crc32(query_record(query._replace(is_paused=False))[1]):08x}"
 
 
 def shortened(reason: str) -> str:

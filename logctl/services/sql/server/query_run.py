@@ -44,6 +44,7 @@ from logctl.services.sql.server.checkpoint import (
     new_token,
     recovery_for,
     shortened,
+    token_prefix,
 )
 from logctl.services.sql.server.commits import TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.server.inputs import QueryInputs, StepInput, StepLimits
@@ -103,6 +104,7 @@ class QueryRun:
         self.state_rows = 0
         self._cluster = cluster
         self._query = query
+        self._token_prefix = token_prefix(query)
         self._schemas = schemas
         self._folder = folder
         self._limits = limits
@@ -138,9 +140,8 @@ class QueryRun:
             self._continue(found._replace(outbox=None), reported, announce)
         else:
             self._checks_result_times = self._plan.sets_timestamps
-            # A wrong time can close windows without any result being refused.
-            has_windows = self._plan.window or any(join.right.kind == "STREAM" for join in self._plan.joins)
-            self._measure_time_limit(assumes_default=bool(has_windows) and self._query.version >= QUERY_VERSION)
+            # A wrong time can close windows or become a group's time without any result being refused.
+            self._measure_time_limit(assumes_default=self._has_state and self._query.version >= QUERY_VERSION)
         self._highest_ms = highest_stream_time_ms(found.store.database, self._plan)
         spans = {partition: (offset, None) for partition, offset in self.checkpoint.offsets.items()}
         fetcher = ChunkReader(self._cluster, spans, with_headers=self._plan.reads_headers, timeout_s=TIMEOUT_S)
@@ -164,6 +165,8 @@ class QueryRun:
             announce(None, f"the query's local state database is damaged, and was moved aside: {store.damage}")
         self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, store.outbox.records_count)
         committed, local = self._committer.read_checkpoint(self._partitions), store.found_checkpoint()
+        if committed and local and not local.token.startswith(self._token_prefix):
+            return _FoundState(store, committed, local, None)
         return _FoundState(store, committed, local, None if local is None else store.outbox.read(local.token))
 
     def _continue(self, found: _FoundState, reported: QueryStatus, announce: Announce) -> None:
@@ -436,7 +439,7 @@ class QueryRun:
                 for partition, offset in step.offsets.items()
             },
             before.sink_id,
-            new_token(),
+            new_token(self._token_prefix),
             before.token,
             before.step + 1,
             result.watermark_ms,

@@ -520,6 +520,17 @@ def test_a_result_that_is_too_large_waits_for_a_higher_limit(case_of) -> None:
     assert case.results() == [("a", "1"), ("b", "x" * 1000), ("c", "3")]
 
 
+def test_a_new_statement_repeats_the_step_whose_result_was_too_large(case_of) -> None:
+    case = case_of(COPY)
+    case.topics.logctl("topic", "alter", case.sink, "--config", "max.message.bytes=500")
+    case.send(case.s, "a=1", "b=" + "x" * 1000, "c=3")
+    assert not case.problem().is_final
+    case.topics.logctl("sql", f"CREATE OR REPLACE {COPY.format(**vars(case))} WHERE LEN(v) < 9", "-y")
+    case.query = case.topics.query(case.sink)
+    case.run_until(3)
+    assert case.results() == [("a", "1"), ("c", "3")]
+
+
 def test_a_refused_timestamp_names_the_setting_and_the_way_on(case_of) -> None:
     case = case_of(COPY)
     case.topics.logctl("topic", "alter", case.sink, "--config", "message.timestamp.before.max.ms=0")
@@ -561,8 +572,8 @@ def test_a_joined_table_may_have_times_in_the_future(case_of) -> None:
         assert run.checkpoint.totals.mistimed == 0
 
 
-def test_a_step_is_repeated_when_a_topic_with_an_unknown_limit_refuses_its_time(case_of, monkeypatch) -> None:
-    case, describe = case_of(COUNT), time_limit.describe_settings
+def hide_result_settings(case: QueryCase, monkeypatch: pytest.MonkeyPatch) -> None:
+    describe = time_limit.describe_settings
 
     def describe_others(cluster, entity, *arguments):
         if entity.name == case.sink:
@@ -570,6 +581,21 @@ def test_a_step_is_repeated_when_a_topic_with_an_unknown_limit_refuses_its_time(
         return describe(cluster, entity, *arguments)
 
     monkeypatch.setattr(time_limit, "describe_settings", describe_others)
+
+
+def test_a_time_in_the_future_without_a_result_does_not_become_its_groups_time(case_of, monkeypatch) -> None:
+    case = case_of(f"{COUNT} HAVING COUNT(*) > 2")
+    hide_result_settings(case, monkeypatch)
+    send_with_a_future_time(case, case.s)
+    case.send(case.s, "a")
+    case.run_until(4)
+    assert case.results() == [("a", 3)]
+
+
+def test_a_step_is_repeated_when_a_topic_with_an_unknown_limit_refuses_its_time(case_of, monkeypatch) -> None:
+    case = case_of(COUNT)
+    case.query = case.query._replace(version=2)  # assumes no limit, and merges updates
+    hide_result_settings(case, monkeypatch)
     case.send(case.s, "a")
     case.run_until(1)
     send_with_a_future_time(case, case.s)
@@ -577,7 +603,7 @@ def test_a_step_is_repeated_when_a_topic_with_an_unknown_limit_refuses_its_time(
     with case.run() as run:
         case.read(run, 4)
         assert run.checkpoint.totals.mistimed == 1
-    assert case.results() == [("a", 1), ("a", 2), ("a", 3)]
+    assert case.results() == [("a", 1), ("a", 3)]
 
 
 @pytest.mark.parametrize("role", ["input", "result"])

@@ -7,10 +7,13 @@ from itertools import count
 
 import pytest
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, order
+from support.clusters.registry import running_registry
 from support.clusters.sql_service import PATIENCE_S, SqlServiceProcess
 from support.waiting import settles, wait_until
 
 from logctl.services.sql.admin import result_deletion
+from logctl.services.sql.admin.definition_store import update_definitions
+from logctl.services.sql.model.definitions import query_record
 from logctl.services.sql.model.status import STATUS_TOPIC
 
 WIDER_ORDERS = ORDERS.replace("amount INT", "amount INT, note STRING")
@@ -116,6 +119,60 @@ def test_a_refused_replacement_changes_nothing(operator) -> None:
     assert vars(operator.definitions()) == before
 
 
+def test_rules_and_the_backup_store_apply_to_the_deletion(operator, tmp_path) -> None:
+    operator.apply(ORDERS, TOTALS)
+    operator.produce("TOTALS", 'test|{"TOTAL": 1}')
+    del operator.environment["LOGCTL_BOOTSTRAP_SERVER"]
+    rules = tmp_path / "rules.yaml"
+    rules.write_text("protected: [{topics: TOTALS, message: Ask finance.}]")
+    flags = "--rules", str(rules), "--backup-store", str(tmp_path / "store"), "--use"
+    operator.run("context", "add", "site", "-b", operator.address, *flags)
+    assert "Ask finance" in operator.sql(script(WITHOUT_TEST), "-y", code=5).err
+    operator.sql(script(WITHOUT_TEST), "-y", "--override-rules", "finance agrees")
+    operator.run("backup", "restore", "--topic", "TOTALS", "--as", "saved", "-y")
+    assert (values(operator, "TOTALS"), values(operator, "saved")) == ([], [{"TOTAL": 1}])
+
+
+def test_the_records_of_other_writers_are_not_deleted(operator) -> None:
+    operator.run("topic", "create", "TOTALS")
+    operator.produce("TOTALS", 'test|{"TOTAL": 1}')
+    operator.apply(ORDERS, TOTALS, "CREATE SOURCE STREAM u (total INT) WITH (KAFKA_TOPIC='TOTALS', FORMAT='JSON')")
+    assert "SOURCE stream U" in operator.sql(script(WITHOUT_TEST), "-y", code=1).err
+    for statement in ("DROP STREAM u", "TERMINATE totals"):
+        operator.sql(statement, "-y")
+        assert "before the table was created" in operator.sql(script(WITHOUT_TEST), "-y", code=1).err
+    operator.run("topic", "trim", "TOTALS", "--to-latest", "-y")
+    assert "other producers are lost" in operator.sql(script(WITHOUT_TEST), "-y").err
+    earlier = query_record(operator.query("TOTALS")._replace(foreign_ends=None, has_own_topic=False))
+    with operator.session() as session:
+        update_definitions(session.cluster, session.deadline, lambda _: [earlier])
+    assert "unknown whether topic TOTALS had records" in operator.sql(script(TOTALS), "-y").err
+
+
+def test_an_incompatible_schema_is_refused(operator) -> None:
+    avro = LARGE.replace(" AS", " WITH (VALUE_FORMAT='AVRO') AS")
+    with running_registry() as registry:
+        flags = "--registry", registry.url, "-y"
+        operator.sql(f"{ORDERS}; {avro}; INSERT INTO large VALUES ('a', 5)", *flags)
+        refused = operator.sql(script(avro.replace("amount FROM", "'x' AS amount FROM")), *flags, code=1)
+        assert "incompatible with subject LARGE-value" in refused.err
+        operator.sql(script(avro.replace("amount FROM", "CAST(amount AS BIGINT) AS amount FROM")), *flags)
+
+
+@pytest.mark.parametrize("topic", ["orders", "TOTALS"])
+def test_a_saved_plan_ends_no_query_for_a_login_that_cannot_finish(operator, tmp_path, topic) -> None:
+    operator.apply(ORDERS, TOTALS)
+    before, plan = operator.query("TOTALS"), tmp_path / "plan.json"
+    plan.write_text(operator.sql(script(WITHOUT_TEST), "--dry-run", "-o", "json").out)
+    grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", topic, "-y", "--operation"
+    operator.run(*grant, "write")
+    try:
+        operator.run("query", "apply", "--plan", str(plan), "-y", code=8)
+    finally:
+        operator.run(*grant, "all")
+    assert operator.query("TOTALS") == before
+
+
 def test_properties_stay_with_their_query_and_readers_of_merged_updates_are_warned(operator) -> None:
     operator.apply(ORDERS, MERGE, "SET 'max.task.idle.ms' = '0'", TOTALS, "UNSET 'max.task.idle.ms'", LARGE)
     operator.run("query", "restart", "totals", "--from", "earliest", "-y")
@@ -125,7 +182,10 @@ def test_properties_stay_with_their_query_and_readers_of_merged_updates_are_warn
     join = "CREATE STREAM j AS SELECT o.customer, total FROM orders o JOIN totals t ON o.customer = t.customer"
     for reader in (join, "CREATE STREAM u (total BIGINT) WITH (KAFKA_TOPIC='TOTALS', VALUE_FORMAT='JSON')"):
         assert "will miss updates of table TOTALS" in operator.apply(reader).err
-    assert "will miss" not in operator.sql(script(TOTALS, join), "-y").err
+    warnings = operator.sql(script(TOTALS, join), "-y").err
+    assert "will miss" not in warnings
+    operator.run(*warnings.partition("first run `logctl ")[2].partition("`")[0].split(), "-y")
+    assert "compaction may remove" not in operator.sql(script(WITHOUT_TEST, join), "-y").err
 
 
 def test_a_service_of_an_earlier_release_is_named(operator) -> None:

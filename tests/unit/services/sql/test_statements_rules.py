@@ -196,8 +196,11 @@ def test_health_warns_only_while_a_query_drops_records(counts, warns) -> None:
 
 
 @pytest.mark.parametrize(("kind", "warns"), [("STREAM", True), ("TABLE", False)])
-def test_health_warns_of_merged_updates_that_reach_a_stream(kind, warns) -> None:
-    queries = A_TO_B._replace(merges_updates=True), copy("Q2", B._replace(kind=kind), C)
+@pytest.mark.parametrize("fields", [{"merges_updates": True}, {"engine": "flink"}])
+def test_health_warns_of_merged_updates_that_reach_a_stream(fields, kind, warns) -> None:
+    text = "CREATE TABLE b AS SELECT k, MAX(v) AS v FROM a GROUP BY k HAVING COUNT(*) > 1"
+    writer = A_TO_B._replace(statement=text, sink=B._replace(kind="TABLE"), **fields)
+    queries = writer, copy("Q2", B._replace(kind=kind), C)
     titles = causes(*((query, status("running")) for query in queries))
     assert ["merges updates" in title for title in titles] == [True] * warns
 

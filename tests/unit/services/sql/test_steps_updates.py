@@ -130,6 +130,13 @@ def test_partitions_that_arrive_in_turn_close_their_own_windows(window, emit, tm
     assert query.step([order(0, partition=1)]).late == 1
 
 
+def test_a_derived_record_is_late_by_its_partitions_time_within_the_step(tmp_path):
+    query = SteppedQuery(plan_of_text(BY_KEY.format(WINDOWS[0], "CHANGES")), tmp_path, partitions=2)
+    derived = dict.fromkeys(query.partitions, 0)
+    query.step([order(9000)], query.partitions, derived_offsets=derived)
+    assert query.step([order(5000, partition=1), order(0, partition=1)], derived_offsets=derived).late == 1
+
+
 def test_only_a_new_query_that_groups_by_the_key_has_time_for_each_partition():
     by_key = BY_KEY.format(WINDOWS[0], "CHANGES")
     assert plan_of_text(by_key).has_partition_time

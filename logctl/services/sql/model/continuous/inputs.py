@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
+from logctl.services.sql.model.continuous.event_time import EventTime
 from logctl.services.sql.model.continuous.output import passes_key_on
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.continuous.step_tables import StepTables
@@ -90,9 +90,7 @@ class QueryInput:
         columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
         if self.relation.kind == "TABLE":
             columns.append(f"{_struct(self._key_fields)} AS _key")
-        closed = str(watermark_ms)
-        if self._has_partition_time:
-            closed = f"least({closed}, coalesce({by_partition(times_ms)}[_order.p], {NO_TIME}))"
+        closed = f"least({watermark_ms}, _order.t)" if self._has_partition_time else str(watermark_ms)
         arrival = f"greatest(_order.t, {closed})"
         if derived_offsets:
             is_derived = f"_order.o >= {by_partition(derived_offsets)}[_order.p]"

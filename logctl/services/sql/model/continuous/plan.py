@@ -204,6 +204,10 @@ class QueryPlan(NamedTuple):
     has_partition_time: bool = False
     """A group's records are in one partition, so its windows close only when that partition's time has passed."""
 
+    def with_idle_wait(self, idle_wait_ms: int | None) -> QueryPlan:
+        """Return the plan for a query's own wait for silent partitions. With a wait, all partitions share one time."""
+        return self if idle_wait_ms is None else self._replace(has_partition_time=False)
+
     @property
     def can_merge_updates(self) -> bool:
         """Whether the query is an aggregate or a join of tables, whose updates a step can merge."""
