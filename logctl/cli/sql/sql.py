@@ -42,6 +42,15 @@ _File = Annotated[
     list[str] | None,
     typer.Option("-f", "--file", metavar="FILE", help="Run the statements of this file; '-' is stdin. Repeatable."),
 ]
+_MaxDropped = Annotated[
+    int | None,
+    typer.Option(
+        "--max-dropped",
+        metavar="N",
+        min=0,
+        help="With --strict, accept up to this many dropped records from each upstream query. Default: 0.",
+    ),
+]
 _Strict = Annotated[
     bool,
     typer.Option(
@@ -88,6 +97,7 @@ def run_sql(
     statement: _Statement = None,
     files: _File = None,
     strict: _Strict = False,
+    max_dropped: _MaxDropped = None,
     from_beginning: _FromBeginning = False,
     engine: _Engine = SqlEngine.LOGCTL,
     memory: _Memory = None,
@@ -117,8 +127,11 @@ def run_sql(
     from logctl.services.sql.admin.answer import SqlOptions
     from logctl.services.sql.model.packages import require_sql_packages
 
+    if max_dropped is not None and not strict:
+        raise UsageError("--max-dropped applies only with --strict", "add --strict, or leave out --max-dropped")
     options = SqlOptions(
         strict=strict,
+        max_dropped=max_dropped or 0,
         masks=_checked_masks(masks or ()),
         parquet_file=_parquet_file(parquet, overwrite),
         allowed_files=tuple(path for name in allowed_files or () for path in _allowed_paths(name)),

@@ -27,7 +27,8 @@ class SqlOptions(NamedTuple):
     `allowed_files`: the files that an ad-hoc query may read. `from_beginning`: SET 'auto.offset.reset'; None if it was
     not set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any
     thread to stop an ad-hoc query that has not returned its answer yet; `ask` then raises Cancelled.
-    `merges_updates`: SET 'cache.max.bytes.buffering' above 0. `idle_wait_ms`: SET 'max.task.idle.ms'."""
+    `merges_updates`: SET 'cache.max.bytes.buffering' above 0. `idle_wait_ms`: SET 'max.task.idle.ms'.
+    `max_dropped`: how many records each upstream query may have dropped under `strict`."""
 
     strict: bool = False
     masks: tuple[str, ...] = ()
@@ -40,6 +41,7 @@ class SqlOptions(NamedTuple):
     cancelled: threading.Event | None = None
     merges_updates: bool = False
     idle_wait_ms: int | None = None
+    max_dropped: int = 0
 
     def with_property(self, statement: SetProperty, initial: SqlOptions) -> SqlOptions:
         """Return the options after a SET. UNSET restores the value of `initial`."""

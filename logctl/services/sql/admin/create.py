@@ -47,7 +47,14 @@ from logctl.services.sql.admin.schema_checks import (
     type_lookup,
     with_input_precision,
 )
-from logctl.services.sql.admin.topic_settings import KEPT_UPDATES, result_settings, retention_difference, topic_settings
+from logctl.services.sql.admin.topic_settings import (
+    KEPT_UPDATES,
+    alter_command,
+    result_settings,
+    retention_difference,
+    topic_settings,
+)
+from logctl.services.sql.admin.writer_checks import upstream_queries
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, former_rules, replanned
@@ -246,6 +253,8 @@ class _DefinitionDraft:
             self._warnings.append(f"the statement is skipped: {label(existing)} exists with a different definition")
         elif (shape := self._shape(existing.topic)) is None:
             self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
+        elif statement.or_replace:
+            self._use_topic(existing, statement.properties)
         elif difference := _difference(existing.topic, shape, statement.properties) or self._other_retention(
             existing, statement.properties
         ):
@@ -369,7 +378,26 @@ class _DefinitionDraft:
         )
         if query.engine == "flink":
             observe_jobs(session, ())  # raises before any change if no gateway answers
+        elif origin := self._event_time_origin(plan):
+            query = query._replace(joins_event_times=True)
+            self._warnings.append(
+                f"timing decides which row of a table the records of {label(plan.source)} meet, because their "
+                f"timestamps come from the TIMESTAMP column of {label(origin)}; for a result that does not depend on "
+                "timing, write ASOF JOIN, or join the declared stream directly"
+            )
         return query
+
+    def _event_time_origin(self, plan: QueryPlan) -> SqlRelation | None:
+        """For a join of a stream with a table's current rows, return the upstream stream whose TIMESTAMP column has
+        become the timestamp of the joined records."""
+        if plan.source.kind != "STREAM" or all(join.right.kind != "TABLE" or join.is_as_of for join in plan.joins):
+            return None
+        of_streams = (query for query in self._definitions.queries.values() if query.sink.kind == "STREAM")
+        for query in upstream_queries(of_streams, plan.source.topic):
+            for relation in (*query.inputs, query.sink):
+                if relation.kind == "STREAM" and relation.timestamp_column:
+                    return relation
+        return None
 
     # -- topics --------------------------------------------------------------------------------------------------------
 
@@ -384,10 +412,9 @@ class _DefinitionDraft:
             properties = _with_flink_partitions(plan, properties)
         if self._use_topic(plan.sink, properties):
             if is_replaced and (lacking := self._lacking_settings(query, plan, self._settings_of(name))):
-                flags = " ".join(f"--config {setting}={value}" for setting, value in lacking.items())
                 self._warnings.append(
                     f"compaction may remove updates of {label(plan.sink)} before they are read; "
-                    f"to keep them for an hour, first run `logctl topic alter {name} {flags}`"
+                    f"to keep them for an hour, first run {alter_command(name, lacking)}"
                 )
             return
         partitions, replicas = self._shape(source) or (None, None)
@@ -435,7 +462,8 @@ class _DefinitionDraft:
             hint = "remove PARTITIONS and REPLICAS from the CREATE statement, or name another topic in KAFKA_TOPIC"
             raise OperationFailed(difference, hint)
         if shape is not None and (difference := self._other_retention(relation, properties)):
-            hint = "change the topic with `logctl topic alter`, or remove RETENTION_MS from the CREATE statement"
+            wanted = topic_settings(relation, properties.retention_ms)
+            hint = f"first run {alter_command(relation.topic, wanted)}, or remove RETENTION_MS from the statement"
             raise OperationFailed(difference, hint)
         return shape is not None
 

@@ -33,6 +33,14 @@ class QueryCode(Enum):
     CHANGELOG = auto()
     DROPPING = auto()
     MERGED_UPDATES = auto()
+    EXPIRED_RESULTS = auto()
+
+
+_INCOMPLETE: Final[dict[object, str]] = {
+    QueryCode.DROPPING: "drops records",
+    QueryCode.MERGED_UPDATES: "merges updates that another query needs",
+    QueryCode.EXPIRED_RESULTS: "writes results that expire on arrival",
+}
 
 
 def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding] | None:
@@ -41,12 +49,13 @@ def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> li
         return None
     from logctl.services.sql.admin.definition_rules import unreadable_hint
     from logctl.services.sql.admin.definition_store import read_definitions
-    from logctl.services.sql.admin.query_reads import query_conditions
+    from logctl.services.sql.admin.query_reads import expiry_conditions, query_conditions
 
     try:
         definitions = read_definitions(session.cluster, session.deadline)
         queries = sorted(definitions.queries.values(), key=lambda query: query.id)
         conditions = query_conditions(session, queries)
+        conditions |= expiry_conditions(session, queries, conditions)
     except AccessDenied as error:
         right = f"Read on topic {DEFINITIONS_TOPIC}"
         return (
@@ -88,6 +97,9 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             sentence = condition.problem or f"query {query.id} is in the state '{condition.state}' and gives no reason"
             code = QueryCode.WATERMARK_AHEAD if condition.is_watermark_ahead else QueryCode.STOPPED
             findings.append(_warning(subject, sentence, condition.advice)._replace(code=code))
+        elif condition.has_expired_results:
+            finding = _warning(subject, condition.problem or "", condition.advice)
+            findings.append(finding._replace(code=QueryCode.EXPIRED_RESULTS))
         elif condition.state == "unknown" and query.engine == "flink":
             sentence = f"the state of the SQL query is unknown: {condition.problem}"
             findings.append(HealthFinding(SQL_CHECK, FindingSeverity.INFO, subject, sentence, condition.advice or ""))
@@ -145,10 +157,9 @@ def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
         yield cause(
             "service-problem", "warning", _SERVICE, title, first, hint=hint, effects=effects, remedies=[listing]
         )
-    for finding in unexplained.take(lambda finding: finding.code in (QueryCode.DROPPING, QueryCode.MERGED_UPDATES)):
+    for finding in unexplained.take(lambda finding: finding.code in _INCOMPLETE):
         remedies = [read_remedy("describe the query", ["sql", "query", "describe", finding.name])]
-        event = "drops records" if finding.code is QueryCode.DROPPING else "merges updates that another query needs"
-        title, detail = f"Query {finding.name} {event}", finding.sentence
+        title, detail = f"Query {finding.name} {_INCOMPLETE[finding.code]}", finding.sentence
         yield cause("query-incomplete", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
     stopped = unexplained.take(lambda finding: isinstance(finding.code, QueryCode))
     if len(stopped) > _QUERIES_SHOWN:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.listings.units import duration_text
+from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
@@ -41,6 +42,7 @@ class QueryCondition(NamedTuple):
     instance: str | None = None
     status: QueryStatus | None = None
     is_watermark_ahead: bool = False
+    has_expired_results: bool = False
 
 
 def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> dict[str, QueryCondition]:
@@ -68,6 +70,39 @@ def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> di
             conditions |= {query.id: _unknown(error) for query in of_flink}
         conditions |= _lost_topic_conditions(cluster, of_flink, conditions, deadline)
     return conditions
+
+
+def expiry_conditions(
+    session: Session, queries: Sequence[QueryDefinition], conditions: Mapping[str, QueryCondition]
+) -> dict[str, QueryCondition]:
+    """Return new conditions for the running queries whose latest results were past their topic's retention when they
+    were written. An idle query is taken to have written them at its creation, so that idleness adds no age."""
+    aged = []
+    for query in queries:
+        state, problem, _, _, status, *_ = conditions[query.id]
+        if state != "running" or problem or query.sink.timestamp_column:
+            continue
+        if status and status.written and status.watermark_ms is not None:
+            aged.append(
+                (query, (status.updated_ms if status.records_per_s else query.created_ms) - status.watermark_ms)
+            )
+    entities = sorted({Entity("topic", query.sink.topic) for query, age_ms in aged if age_ms > 0})
+    names = "retention.ms", "cleanup.policy", "message.timestamp.type"
+    described = describe_each(session.cluster, entities, session.deadline, names).answers if entities else {}
+    expired = {}
+    for query, age_ms in aged:
+        topic = query.sink.topic
+        settings = {config.name: config.value for config in described.get(Entity("topic", topic), ())}
+        retention, policy, time_type = (settings.get(name) or "" for name in names)
+        if "delete" in policy and time_type == "CreateTime" and 0 <= int(retention or -1) < age_ms:
+            expired[query.id] = conditions[query.id]._replace(
+                problem=f"the query's results expire on arrival: their event time is at least {duration_text(age_ms)} "
+                f"ago, and topic {topic} has a retention of {duration_text(int(retention))}",
+                advice=f"run `logctl topic alter {topic} --config retention.ms=-1`; "
+                f"`logctl sql query restart {query.id} --from earliest` then writes all results again",
+                has_expired_results=True,
+            )
+    return expired
 
 
 def _unknown(error: LogctlError) -> QueryCondition:
@@ -172,6 +207,7 @@ def read_queries(session: Session, words: Sequence[str]) -> tuple[list[Described
 
 def described_queries(session: Session, queries: Sequence[QueryDefinition]) -> list[DescribedQuery]:
     conditions = query_conditions(session, queries)
+    conditions |= expiry_conditions(session, queries, conditions)
     positions: dict[str, list[QueryPosition]] = {}
     try:
         if queries:

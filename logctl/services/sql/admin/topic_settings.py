@@ -53,3 +53,9 @@ def retention_difference(relation: SqlRelation, retention_ms: int, actual: Mappi
     if retention_ms != _UNLIMITED and "delete" not in actual.get("cleanup.policy", "delete"):
         return f"topic {relation.topic} has cleanup.policy={actual['cleanup.policy']}, under which no record expires"
     return ""
+
+
+def alter_command(topic: str, settings: Mapping[str, str]) -> str:
+    """Return the command that gives the topic these settings, quoted for a message."""
+    flags = " ".join(f"--config {name}={value}" for name, value in settings.items())
+    return f"`logctl topic alter {topic} {flags}`"

@@ -14,7 +14,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
-from logctl.services.sql.admin.query_drops import drops_text, with_committed_counts
+from logctl.services.sql.admin.query_drops import dropped_count, drops_text, with_committed_counts
 from logctl.services.sql.admin.query_positions import QueryPosition, checkpoint_text, query_positions
 from logctl.services.sql.admin.query_reads import QueryCondition, query_conditions
 from logctl.services.sql.model.continuous.plan import SqlRelation
@@ -64,7 +64,7 @@ class WriterChecks:
         self._patience: Deadline | None = None
         self._derived_topics: set[str] = set()
         self._problems: dict[str, _WriterProblem | None] = {}
-        self._drops: dict[str, str] = {}
+        self._statuses: dict[str, QueryStatus] = {}
 
     def notices(self, relation: SqlRelation, queries: Sequence[QueryDefinition]) -> list[str]:
         """Return a notice for each of the upstream queries that is behind, does not run or has dropped records. Call
@@ -74,8 +74,8 @@ class WriterChecks:
         unexamined = [query for query in queries if query.id not in self._problems]
         conditions = query_conditions(self._session.renewed(), unexamined)
         self._problems |= {query.id: self._problem(query, conditions[query.id]) for query in unexamined}
-        self._drops |= {query.id: self._dropped(query, conditions[query.id]) for query in unexamined}
-        notices = []
+        self._statuses |= {query.id: self._status(query, conditions[query.id]) for query in unexamined}
+        notices, outdated = [], {}
         for query in queries:
             role = "its query" if query.sink.topic == relation.topic else "the upstream query"
             advice = f"see `logctl sql query describe {query.id}`"
@@ -83,25 +83,28 @@ class WriterChecks:
                 effect = "may get no new results" if problem.is_complete else "may be out of date"
                 notice = f"{relation.kind.lower()} {relation.name} {effect}: {role} {query.id} {problem.words}"
                 if self._options.strict and not problem.is_complete:
-                    raise OutdatedRelation(notice, advice)
+                    outdated[notice] = advice
                 notices.append(f"{notice}; {advice}")
-            if drops := self._drops[query.id]:
+            if drops := drops_text(self._statuses[query.id]):
                 notice = f"{relation.kind.lower()} {relation.name} may be incomplete: {role} {query.id} {drops}"
-                if self._options.strict:
-                    raise OperationFailed(notice, f"{advice}, or leave out --strict")
+                count = dropped_count(self._statuses[query.id])
+                if self._options.strict and count > self._options.max_dropped:
+                    raise OperationFailed(notice, f"{advice}; `logctl sql --strict --max-dropped {count}` accepts that")
                 notices.append(f"{notice}; {advice}")
+        if outdated:
+            raise OutdatedRelation("; ".join(outdated), next(iter(outdated.values())))
         return notices
 
-    def _dropped(self, query: QueryDefinition, condition: QueryCondition) -> str:
-        """Return what the query has dropped. Without a readable checkpoint, the last status counts."""
+    def _status(self, query: QueryDefinition, condition: QueryCondition) -> QueryStatus:
+        """Return the query's last status, with the counts of its checkpoint if that is readable."""
         status = condition.status or QueryStatus(query.id, "starting")
         try:
             deadline = self._session.renewed().deadline.at_most(_CHECKPOINT_S)
-            return drops_text(with_committed_counts(status, checkpoint_text(self._session.cluster, query, deadline)))
+            return with_committed_counts(status, checkpoint_text(self._session.cluster, query, deadline))
         except Cancelled:
             raise
         except LogctlError:
-            return drops_text(status)
+            return status
 
     def _problem(self, query: QueryDefinition, condition: QueryCondition) -> _WriterProblem | None:
         """Return None if the query runs and is up to date. The lag of a failed query proves nothing: one of its topics

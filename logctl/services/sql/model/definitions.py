@@ -50,7 +50,8 @@ class QueryDefinition(NamedTuple):
     the query waits for a silent partition, if it has set that; all partitions then share one time.
 
     `foreign_ends`: the end offsets of the sink's topic if it had records before the sink was created, and otherwise
-    empty. None in a definition of an earlier release, and for INSERT INTO."""
+    empty. None in a definition of an earlier release, and for INSERT INTO. `joins_event_times`: the record timestamps
+    of the stream that is joined with a table do not show when the records were written."""
 
     id: str
     statement: str
@@ -68,6 +69,7 @@ class QueryDefinition(NamedTuple):
     merges_updates: bool = False
     idle_wait_ms: int | None = None
     foreign_ends: tuple[int, ...] | None = None
+    joins_event_times: bool = False
 
     def is_merging(self, *, has_readers: bool) -> bool:
         """Return whether steps merge updates. A query of an earlier version does so until a query reads its result."""
@@ -178,6 +180,8 @@ class SqlDefinitions:
 def plan_of(query: QueryDefinition) -> QueryPlan:
     """Plan the statement again, against the relations that the query was created with. Raises UsageError."""
     plan = replanned(query, QueryRules(query.version))
+    if query.joins_event_times:
+        plan = plan._replace(joins=tuple(join._replace(misses_new_keys=False) for join in plan.joins))
     return plan._replace(sink=query.sink).with_idle_wait(query.idle_wait_ms)
 
 
@@ -308,6 +312,7 @@ def query_from(document: Any) -> QueryDefinition:
         _optional(document, "merges_updates", bool) or False,
         _optional(document, "idle_wait_ms", int),
         _foreign_ends(document),
+        _optional(document, "joins_event_times", bool) or False,
     )
 
 

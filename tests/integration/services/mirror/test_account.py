@@ -255,6 +255,15 @@ def test_describe_on_every_group_lists_every_group(tmp_path: Path) -> None:
         assert "a DENY" in pair.target.logctl("mirror", "failover", *QUIET).err
 
 
+def test_a_replaced_query_that_empties_a_copy_gets_a_warning(pair: ClusterPair) -> None:
+    pair.source.create("N")
+    pair.run_once()
+    stream = "CREATE STREAM s (k STRING) WITH (KAFKA_TOPIC='s', FORMAT='JSON', PARTITIONS=1)"
+    table = "CREATE OR REPLACE TABLE n AS SELECT k, COUNT(*) FROM s GROUP BY k"
+    pair.target.logctl("sql", f"{stream}; {table}")
+    assert "copy of mirror" in pair.target.logctl("sql", f"{table} HAVING COUNT(*) > 1", "-y").err
+
+
 def test_records_deleted_on_the_target_are_counted_and_their_readers_need_a_decision(pair: ClusterPair) -> None:
     source, target = pair
     for topic in ("orders", "both", "aged"):

@@ -141,6 +141,9 @@ def test_an_answer_names_what_its_chain_has_dropped(node, operator):
     assert f"query {operator.query('PAID').id} has skipped 2 late records, 1 record with a wrong time" in upstream
     assert "9 rows whose GROUP BY value is null" in own
     assert "2 late records" in operator.sql("SELECT * FROM shops", "--strict", code=1).err
+    assert "--max-dropped 9" in operator.sql("SELECT * FROM shops", "--strict", "--max-dropped", "8", code=1).err
+    assert "2 late records" in operator.sql("SELECT * FROM shops", "--strict", "--max-dropped", "9").err
+    operator.sql("SELECT * FROM shops", "--max-dropped", "9", code=2)
     assert operator.listed("shops")[0]["ungrouped"] == 9
 
 

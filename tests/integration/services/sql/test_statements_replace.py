@@ -13,7 +13,7 @@ from support.waiting import settles, wait_until
 
 from logctl.services.sql.admin import result_deletion
 from logctl.services.sql.admin.definition_store import update_definitions
-from logctl.services.sql.model.definitions import query_record
+from logctl.services.sql.model.definitions import plan_of, query_record
 from logctl.services.sql.model.status import STATUS_TOPIC
 
 WIDER_ORDERS = ORDERS.replace("amount INT", "amount INT, note STRING")
@@ -109,6 +109,7 @@ def test_a_refused_replacement_changes_nothing(operator) -> None:
         (LARGE.replace(" AS", " WITH (KAFKA_TOPIC='other') AS"), "cannot change"),
         ("CREATE STREAM orders WITH (KAFKA_TOPIC='orders') AS SELECT * FROM large", "was declared over topic"),
         (WIDER_ORDERS.replace("orders", "LARGE"), "is the result of query"),
+        (LARGE.replace(" AS", " WITH (RETENTION_MS=5000) AS"), "--config retention.ms=5000"),
         (f"{WIDER_ORDERS}; {ORDERS}", "twice"),
     ]:
         assert message in operator.sql(script(statement), "-y", code=1).err
@@ -123,6 +124,7 @@ def test_rules_and_the_backup_store_apply_to_the_deletion(operator, tmp_path) ->
     operator.apply(ORDERS, TOTALS)
     operator.produce("TOTALS", 'test|{"TOTAL": 1}')
     del operator.environment["LOGCTL_BOOTSTRAP_SERVER"]
+    (tmp_path / "store").mkdir()
     rules = tmp_path / "rules.yaml"
     rules.write_text("protected: [{topics: TOTALS, message: Ask finance.}]")
     flags = "--rules", str(rules), "--backup-store", str(tmp_path / "store"), "--use"
@@ -186,6 +188,24 @@ def test_properties_stay_with_their_query_and_readers_of_merged_updates_are_warn
     assert "will miss" not in warnings
     operator.run(*warnings.partition("first run `logctl ")[2].partition("`")[0].split(), "-y")
     assert "compaction may remove" not in operator.sql(script(WITHOUT_TEST, join), "-y").err
+
+
+def test_a_join_of_copied_event_times_warns_and_finds_new_keys(operator) -> None:
+    operator.apply(ORDERS.replace("INT", "BIGINT").replace("WITH (", "WITH (TIMESTAMP='amount', "), LARGE, TOTALS)
+    for source, warns in (("orders o", False), ("large o ASOF", False), ("large o", True)):
+        join = f"CREATE STREAM j AS SELECT o.customer, total FROM {source} JOIN totals t ON o.customer = t.customer"
+        assert ("timing decides" in operator.sql(script(join), "-y").err) == warns
+        assert plan_of(operator.query("J")).joins[0].misses_new_keys == (source == "orders o")
+
+
+def test_results_that_expire_on_arrival_are_named_and_an_idle_query_is_not(operator) -> None:
+    operator.apply(ORDERS, LARGE.replace(" AS", " WITH (RETENTION_MS=1) AS"))
+    created_ms = operator.query("LARGE").created_ms
+    operator.report("LARGE", "running", written=1, watermark_ms=created_ms)
+    assert operator.listed()[0]["problem"] is None
+    operator.report("LARGE", "running", written=1, watermark_ms=created_ms - 5000)
+    assert "topic alter LARGE" in operator.run("query", "describe").out
+    assert "writes results that expire on arrival" in json.dumps(operator.health(code=1))
 
 
 def test_a_service_of_an_earlier_release_is_named(operator) -> None:

@@ -14,6 +14,7 @@ from logctl.common.errors import OperationFailed, StalePlan
 from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_cycle
 from logctl.services.sql.admin.health import findings_of_queries, query_causes
 from logctl.services.sql.admin.new_queries import new_query_id
+from logctl.services.sql.admin.query_drops import drops_text
 from logctl.services.sql.admin.query_reads import service_condition
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions, query_record, relation_record
@@ -203,6 +204,12 @@ def test_health_warns_of_merged_updates_that_reach_a_stream(fields, kind, warns)
     queries = writer, copy("Q2", B._replace(kind=kind), C)
     titles = causes(*((query, status("running")) for query in queries))
     assert ["merges updates" in title for title in titles] == [True] * warns
+
+
+@pytest.mark.parametrize("ahead_ms", [0, 3_500_000])
+def test_a_time_in_the_future_is_named_as_the_cause_of_late_records(ahead_ms) -> None:
+    text = drops_text(status("running", late=1, watermark_ms=NOW_MS + ahead_ms))
+    assert ("from the future" in text) == bool(ahead_ms)
 
 
 def test_many_failed_queries_are_one_cause() -> None:
