@@ -160,7 +160,8 @@ class QueryStore:
             self._start_empty()
 
     def _open(self) -> None:
-        self.database = open_database(self._folder / "spill", self._file, memory_bytes=self._memory_bytes)
+        # Queries run side by side. Within a step, further threads cost more CPU time than they save.
+        self.database = open_database(self._folder / "spill", self._file, memory_bytes=self._memory_bytes, threads=1)
         try:
             self.database.execute("CREATE TABLE IF NOT EXISTS service_progress AS SELECT '[]' AS offsets")
             [(self._offsets,)] = self.database.execute("SELECT offsets FROM service_progress").fetchall()

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
+from itertools import repeat
+from operator import itemgetter
 from typing import Any, Final
 
 import duckdb
@@ -27,6 +30,8 @@ from logctl.wire.records import NewRecord
 
 _FROM_JSON: Final = (*SCHEMA_FORMATS, "PROTOBUF_NOSR")
 """The formats whose payloads are made from the JSON text of a row."""
+_as_record: Final[Callable[[Any], NewRecord]] = partial(tuple.__new__, NewRecord)
+"""Makes a record without the constructor, which is Python code."""
 
 
 class RowEncoder:
@@ -73,12 +78,12 @@ class RowEncoder:
         rows = database.execute(f"{self._select}{quote_name(table)})").fetchall()
         if not rows:
             return []
-        keys, values, windows, times = zip(*rows, strict=True)
+        keys, values, windows, times = (tuple(map(itemgetter(column), rows)) for column in range(4))
         keys = self._key_payloads(keys)
         values = self._with_schema(values, self._value)
         if relation.is_windowed:
             keys = tuple((key or b"") + window for key, window in zip(keys, windows, strict=True))
-        return [NewRecord(key, value, (), time) for key, value, time in zip(keys, values, times, strict=True)]
+        return list(map(_as_record, zip(keys, values, repeat(()), times)))
 
     def _key_payloads(self, keys: tuple[Any, ...]) -> tuple[Any, ...]:
         part = self._key
