@@ -11,8 +11,6 @@ from typing import Final, Literal
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.service_topics import service_topics
-from logctl.client.admin.groups import describe
-from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import now_ms
 from logctl.client.names import unknown_topics
 from logctl.client.positions import ranges
@@ -20,15 +18,14 @@ from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definition_store import has_earlier_reporter, read_statuses
 from logctl.services.sql.admin.masking import masking_rules
-from logctl.services.sql.admin.query_reads import START_SERVICE
+from logctl.services.sql.admin.query_reads import START_SERVICE, describe_election
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.ksql.rules import QUERY_VERSION
-from logctl.services.sql.model.status import EARLIER_SERVICE, ELECTION_GROUP, STATUS_TOPIC, UPGRADE_SERVICE
+from logctl.services.sql.model.status import EARLIER_SERVICE, STATUS_TOPIC, UPGRADE_SERVICE
 
 QueryStart = Literal["earliest", "latest", "committed"]
 _NAME_IN_ID_MAX: Final = 40
-_PATIENCE_S: Final = 5.0
 
 
 def new_query_id(sink: SqlRelation, is_insert: bool) -> str:
@@ -122,13 +119,12 @@ def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> 
         return []
     if any(query.version == QUERY_VERSION for query in queries) and has_earlier_service(session):
         return [f"{EARLIER_SERVICE}: {UPGRADE_SERVICE}"]
-    patience = session.deadline.at_most(min(_PATIENCE_S, session.deadline.left_s / 2))
-    groups = describe(Coordinators(session.cluster), {ELECTION_GROUP: None}, patience)
-    if ELECTION_GROUP in groups.groups and groups.groups[ELECTION_GROUP].members:
+    has_instance, failure = describe_election(session)
+    if has_instance:
         return []
     with suppress(AccessDenied):
         if any(not status.is_stale(now_ms()) for status in read_statuses(session.cluster, session.deadline).values()):
             return []
-    for failure in groups.failures.values():
+    if failure is not None:
         return [f"cannot check whether the SQL service, which the query needs, is running: {failure.message}"]
     return [f"no SQL service runs for this cluster, so the query gives no results yet: {START_SERVICE}"]

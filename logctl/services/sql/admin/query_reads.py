@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.listings.units import duration_text
 from logctl.client.admin.configs import Entity, describe_each
+from logctl.client.admin.groups import describe
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
@@ -19,7 +21,14 @@ from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules, plan_of
-from logctl.services.sql.model.status import EARLIER_SERVICE, STALE_AFTER_MS, UPGRADE_SERVICE, QueryStatus, skip_advice
+from logctl.services.sql.model.status import (
+    EARLIER_SERVICE,
+    ELECTION_GROUP,
+    STALE_AFTER_MS,
+    UPGRADE_SERVICE,
+    QueryStatus,
+    skip_advice,
+)
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -56,6 +65,7 @@ def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> di
             if any(query.id not in statuses for query in of_service):
                 statuses = read_statuses(cluster, deadline)
             conditions |= {query.id: service_condition(query, statuses.get(query.id), now_ms) for query in of_service}
+            conditions |= _unreported_conditions(session, conditions)
         except AccessDenied as error:
             conditions |= {query.id: _unknown(error) for query in of_service}
     if of_flink := [query for query in queries if query.engine == "flink"]:
@@ -103,6 +113,25 @@ def expiry_conditions(
                 has_expired_results=True,
             )
     return expired
+
+
+def describe_election(session: Session) -> tuple[bool, LogctlError | None]:
+    """Return whether an instance of the SQL service is in the service's group, and the error if that is unknown."""
+    patience = session.deadline.at_most(min(_PATIENCE_S, session.deadline.left_s / 2))
+    described = describe(Coordinators(session.cluster), {ELECTION_GROUP: None}, patience)
+    return any(group.members for group in described.groups.values()), next(iter(described.failures.values()), None)
+
+
+def _unreported_conditions(session: Session, conditions: Mapping[str, QueryCondition]) -> dict[str, QueryCondition]:
+    """Return the conditions of queries whose service runs but cannot write their status, as when the disks are full."""
+    problem = "the SQL service runs, but no longer reports on the query"
+    advice = "check that the brokers accept records, and see `logctl service list` on the service's machine"
+    unreported = {
+        query_id: QueryCondition("waiting", problem, advice, status=condition.status)
+        for query_id, condition in conditions.items()
+        if condition.state == UNASSIGNED and condition.status and condition.status.state != "stopped"
+    }
+    return unreported if unreported and describe_election(session)[0] else {}
 
 
 def _unknown(error: LogctlError) -> QueryCondition:

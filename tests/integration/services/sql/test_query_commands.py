@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import json
 import time
+from contextlib import closing
 
+from confluent_kafka import Consumer
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
+from support.waiting import wait_until
 
 from logctl.services.sql.admin import definition_store
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
+from logctl.services.sql.model.status import ELECTION_GROUP
 
 
 def commit(operator: SqlOperator, sink: str, offset: int) -> None:
@@ -127,6 +131,11 @@ def test_health_reports_stopped_queries(operator, monkeypatch) -> None:
     assert (cause["kind"], cause["detail"], cause["hint"]) == ("query-stopped", "the state is lost", "restart it")
     operator.report("TOTALS", "running", age_ms=60_000)
     assert [cause["title"] for cause in operator.health(code=1)["causes"]] == ["No SQL service runs"]
+    with closing(Consumer({"bootstrap.servers": operator.address, "group.id": ELECTION_GROUP})) as instance:
+        instance.subscribe(["orders"])
+        wait_until(lambda: instance.poll(0.1) or instance.assignment(), "a member of the service's group", 60)
+        [cause] = operator.health(code=1)["causes"]
+        assert cause["detail"] == "the SQL service runs, but no longer reports on the query"
 
 
 def test_a_watermark_far_ahead_of_the_clock_is_a_warning_for_windows(operator) -> None:
