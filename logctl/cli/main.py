@@ -299,7 +299,7 @@ def _expects_json_document(arguments: Sequence[str]) -> bool:
 
 def _failed(arguments: Sequence[str], error: LogctlError) -> int:
     with suppress(ReaderGone, OutputLost):
-        if not stdout.is_used and _expects_json_document(arguments):
+        if os.environ.get("LOGCTL_JSON_FAILURES") == "1" and not stdout.is_used and _expects_json_document(arguments):
             write_data(as_json_line({"failure": error.document()}))
         flush()  # the failure is more useful than the lost output before it
     fail(error)

@@ -191,8 +191,10 @@ def test_the_fixture_ignores_the_users_context_and_journal(request, kafka_topic,
         ("topic delete there", 5, "declined"),
     ],
 )
-def test_a_failure_in_json_has_its_kind(kafka, shell, line, code, kind):
+def test_a_failure_in_json_has_its_kind(kafka, shell, monkeypatch, line, code, kind):
     kafka.topic.create("there", if_not_exists=True).apply()
+    assert not shell(*line.split(), "-o", "json").out.startswith('{"failure"')
+    monkeypatch.setenv("LOGCTL_JSON_FAILURES", "1")
     done = shell(*line.split(), "-o", "json")
     assert (done.code, done.json["failure"]["kind"]) == (code, kind)
     assert f"error: {done.json['failure']['message']}" in done.err

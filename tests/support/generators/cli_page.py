@@ -70,9 +70,10 @@ has one line a round.
 
 ## Failures in JSON
 
-With `-o json`, a command that fails before it has printed anything prints a document with the single field `failure`.
-The result of a change or a playbook run that fails later has that field too. An incomplete listing has `complete` and
-`errors` instead. `record consume` and `sql` print only records and rows. The message always goes to stderr as well.
+A command that fails before it has a result prints nothing on stdout. With `LOGCTL_JSON_FAILURES=1` and `-o json`, it
+prints a document with the single field `failure`. The result of a change or a playbook run that fails later always has
+that field. An incomplete listing has `complete` and `errors` instead. `record consume` and `sql` print only records and
+rows. The message always goes to stderr as well.
 
 `failure` has the fields `kind`, `message`, `hint`, `error` (Kafka's name of the error, if a broker returned one) and
 `details` (a message for each failed part). Decide by `kind`, because messages may be reworded.

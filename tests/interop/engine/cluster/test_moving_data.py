@@ -109,7 +109,7 @@ class MovingCluster:
 
     def status(self):
         done = run_command("reassign", "verify", "-o", "json", env=os.environ | self.environment("here"))
-        return json.loads(done.out).get("reassignments", [{"state": done.err, "stuck": None}])[0]
+        return json.loads(done.out)["reassignments"][0] if done.out else {"state": done.err, "stuck": None}
 
     def begin_slowly(self, *goal):
         """Kill logctl while its first wave moves."""

@@ -126,7 +126,7 @@ class Watchers:
 
 def _document(text: bytes) -> object:
     try:
-        return None if text.startswith(b'{"failure": ') else json.loads(text)
+        return json.loads(text)
     except ValueError:
         return None
 
