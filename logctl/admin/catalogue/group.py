@@ -232,9 +232,9 @@ def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tupl
 
 class GroupLagFacts(TypedDict):
     group: str
-    records: Annotated[int | None, "total lag of the group; null if the lag of a partition with records is unknown"]
+    records: Annotated[int | None, "total lag of the group; null if unknown, or if new records await a first commit"]
     records_at_least: Annotated[int, "the sum of the known lags"]
-    time_ms: Annotated[int | None, "age of the oldest unread record; null if it is unknown in any partition"]
+    time_ms: Annotated[int | None, "age of the oldest unread record; null if it was not fetched, or `records` is null"]
     unknown: Annotated[int, "number of partitions whose lag is unknown and left out of the total lag"]
     members: int
     topics: Annotated[list[str], "the topics in which the group has an offset or an assignment"]
@@ -243,11 +243,12 @@ class GroupLagFacts(TypedDict):
 
 
 def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
+    is_unknown = row["awaits_first_commit"] or any(partition["end"] is None for partition in row["partitions"])
     return {
         "group": row["name"],
-        "records": None if row["total_lag_is_minimum"] else row["total_lag"],
+        "records": None if is_unknown else row["total_lag"],
         "records_at_least": row["total_lag"] or 0,
-        "time_ms": None if row["total_lag_is_minimum"] else row["time_lag_ms"],
+        "time_ms": None if is_unknown else row["time_lag_ms"],
         "unknown": row["unknown_count"],
         "members": row["member_count"],
         "topics": sorted({partition["topic"] for partition in row["partitions"]}),
@@ -262,9 +263,8 @@ def _unknown_sums(lags: list[GroupLagFacts]) -> str:
     if not (groups := [lag["group"] for lag in lags if lag["records"] is None and lag["unknown"]]):
         return ""
     return (
-        f"in `lags`, `records` is null for groups that have partitions without a committed offset: {listed(groups)}; "
-        "if `logctl group lag` shows that these partitions are quiet, and the group's `progress` is not overdue, "
-        "compare `records_at_least`"
+        f"in `lags`, `records` is null for groups with a partition whose lag is unknown: {listed(groups)}; "
+        "`logctl group lag` gives the reason, and `records_at_least` sums the other partitions"
     )
 
 

@@ -62,15 +62,29 @@ def test_a_partition_without_a_commit_makes_the_sum_a_minimum(logctl, session, t
     commit(logctl, topic, topic, 0)
     logctl("topic", "alter", topic, "--partitions", "2", "-y")
     logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
-    warnings = []
-    session.cluster.warn_operator = warnings.append
     words, metrics = agreed(logctl, session, topic)
-    assert any("records_at_least" in warning for warning in warnings)
     assert (words, "partitions_without_commit{" in metrics) == ([None, "never-committed"], True)
-    assert [fact_of(session, topic)[field] for field in ("records", "time_ms", "records_at_least")] == [None, None, 0]
+    assert [fact_of(session, topic)[field] for field in ("records", "time_ms", "records_at_least")] == [0, 0, 0]
     assert "total lag at least 0" in logctl("group", "lag", topic).out
     filtered = logctl("group", "lag", topic, "--lag", ">1", "--fail-on", "any")
     assert (filtered.code, f"partly unknown: {topic}" in filtered.err) == (0, True)
+
+
+def test_the_lag_fact_is_null_only_once_a_partition_without_a_commit_grows(
+    logctl, bootstrap, session, topic, monkeypatch
+):
+    monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
+    commit(logctl, topic, topic, 0)
+    logctl("topic", "alter", topic, "--partitions", "2", "-y")
+    logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
+    warnings = []
+    session.cluster.warn_operator = warnings.append
+    with member(bootstrap, topic, topic):
+        assert fact_of(session, topic)["records"] == 0
+        logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
+        fact = fact_of(session, topic)
+    assert (fact["records"], fact["time_ms"], fact["records_at_least"]) == (None, None, 0)
+    assert any("records_at_least" in warning for warning in warnings)
 
 
 def test_a_job_that_commits_without_joining_is_not_stopped_and_would_overwrite_a_reset(logctl, bootstrap, topic):

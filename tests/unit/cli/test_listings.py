@@ -42,6 +42,7 @@ DERIVED = {
     ".usage": "of topics, which have these columns with --usage",
     ".brokers": "for topic size --by-broker",
     ".causes": "documents of their own; the rows are the findings",
+    ".awaits_first_commit": "REASON counts the unread records",
     ".partitions.lag_rate": "WRITES less READS",
     ".statuses": "documents of their own; STATUSES has their codes, and REASON their details",
     ".front": "of group peek, whose rows are the records; group lag has these columns",

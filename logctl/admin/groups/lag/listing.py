@@ -102,6 +102,7 @@ class LaggingGroup(TypedDict):
     partition_count: int
     unknown_count: Annotated[int, "number of partitions whose committed offset or end offset is unknown"]
     never_committed_count: Annotated[int, "number of partitions with records in which the group has no offset"]
+    awaits_first_commit: Annotated[bool, "whether such a partition has received records since a member got it"]
     lost_records: Annotated[int, "number of records that were deleted before the group had read them"]
     quota: Annotated[str | None, "the quota that holds the group back"]
     share: Annotated[ShareFigures | None, "the state of a share group's records; null for other groups"]
@@ -249,6 +250,9 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "partition_count": len(rows),
         "unknown_count": sum(entry.lag is None for entry, _ in rows),
         "never_committed_count": sum(entry.committed is None for entry in unmeasured),
+        "awaits_first_commit": any(
+            entry.committed is None and (row.is_pending or row.word == "stalled") for entry, row in rows
+        ),
         "lost_records": sum(entry.lost for entry in lag.partitions),
         "quota": judged.quota,
         "share": group_figures(lag.partitions) if lag.group.kind == "share" else None,
