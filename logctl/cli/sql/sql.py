@@ -56,8 +56,8 @@ _Strict = Annotated[
     typer.Option(
         "--strict",
         help="Fail the query at a record that cannot be decoded or a calculation that fails, and if a stream or table "
-        "may be out of date, lacks records that its queries dropped, or hides a topic that gives another answer. Fail "
-        "a CREATE that clearly does not fit its topic's records. Default: the statement continues, with a notice.",
+        "may be out of date, lacks records that its queries dropped, or hides a topic that gives another answer. "
+        "Default: the statement continues, with a notice.",
     ),
 ]
 _FromBeginning = Annotated[

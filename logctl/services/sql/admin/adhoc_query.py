@@ -279,7 +279,7 @@ def _compare_with_topics(
         is_certain = False
     if reasons:
         change = changed_answer(hidden, reasons, is_certain=is_certain)
-        if reads.options.strict:
+        if reads.options.strict and not reads.options.is_playbook_check:
             raise change
         reads.notices[f"{change.message}; {change.hint}"] = None
 

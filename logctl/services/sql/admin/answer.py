@@ -21,7 +21,8 @@ class OutdatedRelation(OperationFailed):
 
 
 class SqlOptions(NamedTuple):
-    """`strict`: an unreadable record, a failed calculation or an outdated stream or table is an error.
+    """`strict`: an unreadable record, a failed calculation or an outdated stream or table is an error. So are records
+    that queries have dropped and a hidden topic with another answer, unless `is_playbook_check`.
     `masks`: masking rules beside the context's, which always hold.
     `memory_bytes`: DuckDB's limit. `parquet_file`: the rows of an ad-hoc query go there, and the answer has none.
     `allowed_files`: the files that an ad-hoc query may read. `from_beginning`: SET 'auto.offset.reset'; None if it was
@@ -42,6 +43,7 @@ class SqlOptions(NamedTuple):
     merges_updates: bool = False
     idle_wait_ms: int | None = None
     max_dropped: int = 0
+    is_playbook_check: bool = False
 
     def with_property(self, statement: SetProperty, initial: SqlOptions) -> SqlOptions:
         """Return the options after a SET. UNSET restores the value of `initial`."""

@@ -97,8 +97,9 @@ def query_rows(session: Session, text: str) -> list[dict[str, Any]]:
     from logctl.services.sql.admin.statements import prepare
 
     rows: list[tuple[Any, ...]] = []
+    options = SqlOptions(strict=True, is_playbook_check=True, cancelled=session.deadline.cancellation)
     try:
-        answer = prepare(session, text, SqlOptions(strict=True, cancelled=session.deadline.cancellation))
+        answer = prepare(session, text, options)
     except OutdatedRelation as error:
         raise DeadlineExceeded(error.message, error.hint) from None
     assert isinstance(answer, SqlAnswer), "the reader admits only ad-hoc queries"

@@ -19,7 +19,7 @@ from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import now_ms
-from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.sql.admin.adhoc_reads import AdhocReads, RecordParts, sample_spans
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.definition_rules import label
@@ -50,17 +50,14 @@ class SampleChecks:
         """By the same topics: their retention.ms."""
 
     def relation_warnings(self, relation: SqlRelation, options: SqlOptions) -> list[str]:
-        """Return a warning for each misfit. Raises OperationFailed if a strict statement has a certain mistake."""
+        """Return a warning for each misfit."""
         misfits: list[SampleMisfit] = []
         with self._optional():
             reads = AdhocReads(self._session, SqlOptions(masks=options.masks))
             if chunks := self._sample(reads, relation):
                 misfits += _misfits(reads, relation, chunks)
         subject = f"{label(relation)} over topic {relation.topic}"
-        for problem, advice, is_mistake in misfits:
-            if is_mistake and options.strict:
-                raise OperationFailed(f"{subject}: {problem}", f"{advice} (without --strict, this is only a warning)")
-        return [f"{subject}: {problem}; {advice}" for problem, advice, _ in misfits]
+        return [f"{subject}: {problem}; {advice}" for problem, advice in misfits]
 
     def expiry_warnings(self, plan: QueryPlan, options: SqlOptions) -> list[str]:
         """Return a warning if results will be older than their topic's retention. Call this after the topic of the
@@ -160,7 +157,6 @@ def _misfits(reads: AdhocReads, relation: SqlRelation, chunks: Sequence[RecordCh
             f"{count:,} of {counted(len(keys), 'sampled record')} cannot be read; "
             f"the first is in partition {partition} at offset {offset}: {reason}",
             "queries skip such records, so check the formats and the types of the columns",
-            count == len(keys),
         )
 
 

@@ -88,7 +88,7 @@ class WriterChecks:
             if drops := drops_text(self._statuses[query.id]):
                 notice = f"{relation.kind.lower()} {relation.name} may be incomplete: {role} {query.id} {drops}"
                 count = dropped_count(self._statuses[query.id])
-                if self._options.strict and count > self._options.max_dropped:
+                if self._options.strict and not self._options.is_playbook_check and count > self._options.max_dropped:
                     raise OperationFailed(notice, f"{advice}; `logctl sql --strict --max-dropped {count}` accepts that")
                 notices.append(f"{notice}; {advice}")
         if outdated:

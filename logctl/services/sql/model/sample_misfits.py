@@ -16,11 +16,8 @@ _TEXT: Final = re.compile(rb"[ -~]+")
 
 
 class SampleMisfit(NamedTuple):
-    """`is_mistake`: rare or future records cannot explain the misfit."""
-
     problem: str
     advice: str
-    is_mistake: bool = False
 
 
 def key_misfits(relation: SqlRelation, keys: Sequence[bytes | None]) -> Iterator[SampleMisfit]:
@@ -30,14 +27,14 @@ def key_misfits(relation: SqlRelation, keys: Sequence[bytes | None]) -> Iterator
     present = [key for key in keys if key is not None]
     if not present and relation.kind == "TABLE":
         advice = f"declare a stream, and make the table from it with GROUP BY {name} and LATEST_BY_OFFSET"
-        yield SampleMisfit("no sampled record has a key, and a table leaves out such records", advice, True)
+        yield SampleMisfit("no sampled record has a key, and a table leaves out such records", advice)
     elif not present:
         advice = f"if {name} is a field of the value, declare it without KEY"
         yield SampleMisfit(f"no sampled record has a key, so column {name} is NULL", advice)
     elif relation.key_format == "KAFKA" and column_type in ("INTEGER", "BIGINT", "DOUBLE"):
         problem = f"the sampled keys are text, but the format KAFKA reads column {name} as a binary number"
         if all(map(_DIGITS.fullmatch, present)):
-            yield SampleMisfit(problem, f"set KEY_FORMAT='DELIMITED', or declare {name} as STRING", True)
+            yield SampleMisfit(problem, f"set KEY_FORMAT='DELIMITED', or declare {name} as STRING")
         elif all(map(_TEXT.fullmatch, present)):
             yield SampleMisfit(problem, f"declare {name} as STRING")
 
@@ -52,7 +49,6 @@ def field_misfits(struct: ColumnType, documents: Sequence[Any], part: str, path:
             f"the sampled {part}s have Kafka Connect's envelope of schema and payload, so their columns are NULL",
             f"declare payload STRUCT<...> and read payload->{struct.names[0]}, "
             f"or set {part}.converter.schemas.enable=false in the connector",
-            True,
         )
         return
     unused = {_letters(name): name for upper, name in spellings.items() if upper not in declared}
@@ -64,7 +60,7 @@ def field_misfits(struct: ColumnType, documents: Sequence[Any], part: str, path:
                 yield from field_misfits(member, inner, part, f"{path}{name}->")
         elif near := get_close_matches(_letters(name), unused, 1, 0.8):
             problem = f"no sampled {part} has the field {path}{name}, which is read as NULL"
-            yield SampleMisfit(problem, f"did you mean `{unused[near[0]]}`?", near[0] == _letters(name))
+            yield SampleMisfit(problem, f"did you mean `{unused[near[0]]}`?")
         else:
             absent.append(path + name)
     if absent:

@@ -122,6 +122,13 @@ def check_stopped_writer(operator: SqlOperator, writer: str) -> None:
     assert "1 record" in operator.sql("SELECT * FROM sums", "--strict", code=1).err
 
 
+def playbook_warnings(operator, text):
+    warnings = []
+    with operator.session() as session:
+        query_rows(session._replace(front_end=session.front_end._replace(warn=warnings.append)), text)
+    return " ".join(warnings)
+
+
 def test_an_answer_names_what_its_chain_has_dropped(node, operator):
     node.create_topic("bills", partitions=1)
     operator.apply(
@@ -145,6 +152,7 @@ def test_an_answer_names_what_its_chain_has_dropped(node, operator):
     assert "2 late records" in operator.sql("SELECT * FROM shops", "--strict", "--max-dropped", "9").err
     operator.sql("SELECT * FROM shops", "--max-dropped", "9", code=2)
     assert operator.listed("shops")[0]["ungrouped"] == 9
+    assert "2 late records" in playbook_warnings(operator, "SELECT * FROM shops")
 
 
 @pytest.fixture(scope="module")
@@ -188,6 +196,7 @@ def test_a_hidden_topic_is_named_only_if_its_answer_differs(operator, carts, tex
 
 def test_the_topic_and_the_stream_each_have_a_spelling(operator, carts):
     select = "SELECT sum(qty) / count(*) FROM"
+    assert "hides topic" in playbook_warnings(operator, f"{select} carts")
     refusal = operator.sql(f"{select} carts", "--strict", code=1).err
     for source, value in (('topic("carts")', 2.5), ('declared("CARTS")', 2)):
         assert source in refusal

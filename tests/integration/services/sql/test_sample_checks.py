@@ -8,23 +8,21 @@ WITH = "WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"
 
 
 @pytest.mark.parametrize(
-    ("declaration", "record", "warning", "is_mistake"),
+    ("declaration", "record", "warning"),
     [
-        ("STREAM s (net_price INT)", 'k|{"netPrice": 1}', "did you mean `netPrice`?", True),
-        ("STREAM s (a STRUCT<zip_code INT>)", 'k|{"a": {"zipCode": 1}}', "A->ZIP_CODE", True),
-        ("STREAM s (n INT)", 'k|{"schema": {}, "payload": {"n": 1}}', "payload STRUCT", True),
-        ("TABLE s (id INT PRIMARY KEY, n INT)", '1000|{"n": 1}', "KEY_FORMAT='DELIMITED'", True),
-        ("TABLE s (id INT PRIMARY KEY, n INT)", '{"n": 1}', "no sampled record has a key", True),
-        ("STREAM s (n INT)", 'k|{"n": 7.5}', "1 of 1 sampled record cannot be read", True),
-        ("STREAM s (n INT)", 'k|{"n": 7.5}\nk|{"n": 7}', "1 of 2 sampled records", False),
-        ("STREAM s (n INT, coupon STRING)", 'k|{"n": 1}', "COUPON", False),
+        ("STREAM s (net_price INT)", 'k|{"netPrice": 1}', "did you mean `netPrice`?"),
+        ("STREAM s (a STRUCT<zip_code INT>)", 'k|{"a": {"zipCode": 1}}', "A->ZIP_CODE"),
+        ("STREAM s (n INT)", 'k|{"schema": {}, "payload": {"n": 1}}', "payload STRUCT"),
+        ("TABLE s (id INT PRIMARY KEY, n INT)", '1000|{"n": 1}', "KEY_FORMAT='DELIMITED'"),
+        ("TABLE s (id INT PRIMARY KEY, n INT)", '{"n": 1}', "no sampled record has a key"),
+        ("STREAM s (n INT)", 'k|{"n": 7.5}', "1 of 1 sampled record cannot be read"),
+        ("STREAM s (n INT)", 'k|{"n": 7.5}\nk|{"n": 7}', "1 of 2 sampled records"),
+        ("STREAM s (n INT, coupon STRING)", 'k|{"n": 1}', "COUPON"),
     ],
 )
-def test_create_warns_of_a_misfit_and_is_strict_only_with_mistakes(operator, declaration, record, warning, is_mistake):
+def test_create_warns_of_a_misfit_even_if_strict(operator, declaration, record, warning):
     operator.run("record", "produce", "orders", *["--key-separator", "|"] * ("|" in record), stdin=record)
-    assert warning in operator.sql(f"CREATE {declaration} {WITH}", "--strict", code=int(is_mistake)).err
-    if is_mistake:
-        assert warning in operator.sql(f"CREATE {declaration} {WITH}").err
+    assert warning in operator.sql(f"CREATE {declaration} {WITH}", "--strict").err
 
 
 def test_a_fitting_masked_or_forbidden_sample_gives_no_warning(operator):
