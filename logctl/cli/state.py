@@ -16,6 +16,7 @@ from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_o
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.admin.state.export import Exported
     from logctl.admin.state.imports import ApplyFiles
 
 Subjects = Annotated[
@@ -90,10 +91,19 @@ def export_command(
 
     patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
     scope, everything = export_scope(kind, patterns | {"schemas": subject, "connectors": connector})
-    exported = export_state(session, owner, scope, as_far_as_offered=everything)
+    _print_export(export_state(session, owner, scope, as_far_as_offered=everything), form)
+
+
+def _print_export(exported: Exported, form: Format) -> None:
+    """Print the document. Raises AccessDenied if a whole kind was denied, and PartialFailure for other failures."""
     for sentence in exported.left_out:
         output.warn(sentence)
     write_document(exported.document, form)
+    if exported.denial:
+        for error in exported.failures.values():
+            if error is not exported.denial:
+                output.warn(error.message)
+        raise exported.denial
     output.finish(exported.failures)
 
 

@@ -34,6 +34,8 @@ class Exported(NamedTuple):
     document: dict[str, Any]
     left_out: list[str]
     failures: dict[str, LogctlError]
+    denial: AccessDenied | None = None
+    """The failure of a kind that the user may not read at all."""
 
 
 def export_scope(kinds: Sequence[str] | None, patterns: Mapping[str, Sequence[str] | None]) -> tuple[OwnerScope, bool]:
@@ -63,6 +65,7 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
     left_out: list[str] = []
     failures: dict[str, LogctlError] = {}
     is_incomplete: dict[str, bool] = {}
+    denial = None
     for kind in _READERS:
         earlier = dict(failures)
         if scope.of(kind) is None:
@@ -73,7 +76,7 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
             if not as_far_as_offered or not error.kafka_name.endswith("AUTHORIZATION_FAILED"):
                 raise
             hint = "to export only what this user may read, give --kind or --topic"
-            failures[kind] = AccessDenied(f"{kind} are not exported: {error.message}", hint)
+            failures[kind] = denial = AccessDenied(f"{kind} are not exported: {error.message}", hint)
         except (NotOffered, OperationFailed) as error:
             if not as_far_as_offered or not _lacking(error):
                 raise
@@ -94,7 +97,7 @@ def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_o
     for kind in [kind for kind in scopes if is_incomplete.get(kind)]:
         del scopes[kind]
         left_out.append(f"the file has no scope for {kind}, so that --delete spares the {kind} that were not exported")
-    return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures)
+    return Exported({"owner": owner, "scope": scopes, **found}, left_out, failures, denial)
 
 
 def _settings_left_out(session: Session) -> Iterator[str]:

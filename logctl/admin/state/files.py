@@ -39,7 +39,7 @@ from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_
 from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.plugins import load, plugins
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
-from logctl.admin.state.foreign_topics import ForeignTopics, tool_of
+from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, tool_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.wording import listed
@@ -142,7 +142,7 @@ class Owner(NamedTuple):
 class Declared(NamedTuple):
     """All files together. `sections`: each owner with the kinds that its files have a list of, even an empty one.
     `warnings`: what the files of other tools declare, and logctl does not carry out. `spared`: by kind and name,
-    the positions of declarations in unread subfolders; their deletion is refused."""
+    the positions of other tools' declarations in unread subfolders; their deletion is refused."""
 
     items: tuple[Item, ...]
     owners: tuple[Owner, ...]
@@ -195,7 +195,10 @@ def load_state(paths: Sequence[str], *, deletes: bool = False, parameters: Mappi
     declared = declared_in(documents, files)
     if unread := _in_subfolders(paths, files, parameters or {}, deletes):
         warning = f"subfolders are not read: {listed(list(unread))}; to apply these files, name their folders too"
-        spared = {(item.kind, str(item.wanted)): item.where for items in unread.values() for item in items if deletes}
+        items = [item for items in unread.values() for item in items if deletes]
+        spared = {(item.kind, str(item.wanted)): item.where for item in items if item.owner in (STRIMZI, TOPICCTL)}
+        if deletes:
+            warning += "; --delete treats the resources in logctl's unread state files as undeclared"
         declared = declared._replace(warnings=(*declared.warnings, warning), spared=spared)
     if not declared.owners:
         message = f"no topics, ACLs or other resources are declared in {', '.join(files)}"
@@ -221,12 +224,12 @@ def _in_subfolders(
 
 
 def _items_if_valid(file: str, given: Mapping[str, Any], deletes: bool) -> list[Item]:
-    """Return what a file declares. With `deletes`, raises UsageError for an invalid state file."""
+    """Return what a file declares. With `deletes`, raises UsageError for an invalid file of Strimzi or topicctl."""
     try:
         return list(declared_in(_documents([file], given, allows_unknown=True)).items)
     except UsageError as error:
         with suppress(OSError):
-            if deletes and re.search(rb"(?m)^(owner|topics|meta):|KafkaTopic", Path(file).read_bytes()):
+            if deletes and re.search(rb"(?m)^meta:|kind\W+KafkaTopic", Path(file).read_bytes()):
                 hint = "--delete could delete this file's topics: repair the file, or name the files to apply"
                 raise UsageError(error.message, hint) from error
         return []

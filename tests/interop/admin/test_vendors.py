@@ -209,7 +209,7 @@ def test_a_lower_retention_counts_records_without_sizes(site, name):
 def test_an_export_leaves_out_what_the_user_may_not_read(site, monkeypatch):
     denial = DescribeAclsResponse(error_code=errors.CLUSTER_AUTHORIZATION_FAILED)
     monkeypatch.setattr(site.models["redpanda"], "on_describe_acls", lambda *_: denial, raising=False)
-    exported = site.run("redpanda", "state export -o json", 4)
+    exported = site.run("redpanda", "state export -o json", 8)
     assert exported.json["scope"].keys() == {"topics", "quotas"}
     assert "acls are not exported" in exported.err
 

@@ -148,7 +148,16 @@ def test_what_a_subfolder_declares_is_not_deleted(load, tmp_path):
     with pytest.raises(OperationFailed, match=r"topic Orders, which team/orders\.yaml:1 declares"):
         ApplyState(load_state(["."], deletes=True), delete=True).plan(seen(topic("Orders")))
     assert not load_state([".", "team/orders.yaml"]).warnings
-    for typo, text in {"partitons": "topics: [{name: b, partitons: 1}]", "topcs": "topcs: [{name: b}]"}.items():
-        (tmp_path / "team/typo.yaml").write_text(f"owner: a\n{text}")
-        with pytest.raises(UsageError, match=typo):
-            load_state(["."], deletes=True)
+    (tmp_path / "team/typo.yaml").write_text("kind: KafkaTopic\nspec: [")
+    with pytest.raises(UsageError, match="typo"):
+        load_state(["."], deletes=True)
+
+
+@pytest.mark.parametrize("topics", ["[{name: old}]", "{{ topics }}"])
+def test_an_archived_file_or_a_template_only_causes_a_warning(load, tmp_path, topics):
+    (tmp_path / "archive").mkdir()
+    (tmp_path / "archive/old.yaml").write_text(f"owner: a\ntopics: {topics}")
+    load("owner: a\nscope: {topics: ['*']}\ntopics: []")
+    plan = ApplyState(load_state(["."], deletes=True), delete=True).plan(seen(topic("old")))
+    assert [step.action for step in plan.steps] == ["topic.delete"]
+    assert "archive/old.yaml" in plan.warnings[0]
