@@ -400,7 +400,8 @@ def try_command(
     """Test the connection to each broker of a context's cluster, and show which duties this user can do there.
 
     A broker passes if its advertised address, TLS, the login and the cluster id are right; otherwise the exit code
-    is 4. The duties are topics, reassignment, quotas, ACLs, compaction and lag. Nothing is changed in the cluster.
+    is 4. While another broker passes, a broker that does not answer only causes a warning, as it may be restarting.
+    The duties are topics, reassignment, quotas, ACLs, compaction and lag. Nothing is changed in the cluster.
     Without a name, LOGCTL_CONTEXT comes before the current context.
 
     \b
@@ -408,7 +409,7 @@ def try_command(
       logctl context test local --remember
     """
     from logctl.admin.access.duties import tested_duties
-    from logctl.admin.contexts.broker_tests import broker_failures, tested_brokers
+    from logctl.admin.contexts.broker_tests import broker_failures, may_be_restarting, tested_brokers
     from logctl.admin.contexts.contexts import load
     from logctl.admin.contexts.target import ClusterTarget, chosen_target
     from logctl.cli.shell.session import connected
@@ -427,6 +428,10 @@ def try_command(
         failures = broker_failures(session.cluster, session.deadline)
         item["broker_tests"] = tested_brokers(session.cluster, failures)
         item["duties"] = tested_duties(session.cluster, set(failures), session.deadline)
+        if may_be_restarting(session.cluster, failures):
+            for broker, error in failures.items():
+                session.front_end.warn(f"broker {broker}: {error.with_hint()}")
+            failures = {}
     if remember:
         _remember(found, item["cluster_id"])
     view = TESTED.view([item], {f"broker {broker}": error for broker, error in failures.items()})

@@ -6,9 +6,10 @@ from collections.abc import Mapping
 
 from logctl.admin.contexts.context_listing import TestedBroker
 from logctl.client.admin.cluster import probe_brokers
+from logctl.client.cluster_identity import OtherCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 
 
 def broker_failures(cluster: Cluster, deadline: Deadline) -> dict[int, LogctlError]:
@@ -16,6 +17,14 @@ def broker_failures(cluster: Cluster, deadline: Deadline) -> dict[int, LogctlErr
     answers, failures = probe_brokers(cluster, cluster.brokers, deadline.at_most(deadline.left_s / 2))
     failures |= cluster.misrouted(answers, deadline)
     return dict(sorted(failures.items()))
+
+
+def may_be_restarting(cluster: Cluster, failures: Mapping[int, LogctlError]) -> bool:
+    """Return whether some broker works, and the failed brokers merely do not answer."""
+    return bool(cluster.brokers.keys() - failures.keys()) and all(
+        isinstance(error, Unreachable | DeadlineExceeded) and not isinstance(error, OtherCluster)
+        for error in failures.values()
+    )
 
 
 def tested_brokers(cluster: Cluster, failures: Mapping[int, LogctlError]) -> list[TestedBroker]:

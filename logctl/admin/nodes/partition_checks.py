@@ -132,9 +132,8 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
 
 
 def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
-    """Yield the topics whose partitions have different replica counts. During a reassignment that is only a note,
-    because a replication factor changes in waves."""
-    severity = FindingSeverity.INFO if view.moves else FindingSeverity.WARNING
+    """Yield the topics whose partitions have different replica counts. That is a warning only for a partition with a
+    single replica, and not during a reassignment, because a replication factor changes in waves."""
     for name in sorted(view.topics.keys() - view.factors.keys()):
         topic = view.topics[name].with_moves(view.moves)
         if not topic.leaving and len({len(partition.replicas) for partition in topic.partitions}) == 1:
@@ -143,6 +142,8 @@ def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[He
             share = f"{len(numbers)} of {counted(len(topic.partitions), 'partition')}"
             sentence = f"{share} with fewer than {most} replicas: {first_ten(numbers)}"
             hint = f"run `logctl topic alter {name} --replication-factor {most}` to add the missing replicas"
+            is_at_risk = not view.moves and _with_fewer_replicas(topic, 2)
+            severity = FindingSeverity.WARNING if is_at_risk else FindingSeverity.INFO
             yield finding_of(severity, f"topic {name}", sentence, hint, len(numbers))
 
 

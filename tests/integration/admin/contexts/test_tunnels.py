@@ -189,7 +189,7 @@ def test_the_doctor_names_an_address_that_leads_to_another_broker_or_nowhere(sit
     site.add_context(f"{second}:{site.port}")
     assert "of broker 2 leads to broker 1" in logctl("context test", code=4).err
     site.add_context(f"{second}:1")
-    assert "at 127.0.0.1:1 through the SSH host bastion: the connection is refused" in logctl("context test", 4).err
+    assert "at 127.0.0.1:1 through the SSH host bastion: the connection is refused" in logctl("context test").err
     health = logctl("cluster health", code=1).out
     assert "--map-address" in health
     assert "under-replicated" not in health

@@ -358,6 +358,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "2 builds",
     ),
     ("mixed-builds", changed(builds={1: NEW_FOR_DAYS}, controllers_without_build=(9,)), "info", "node 9", "no build"),
+    (
+        "unequal-replicas",
+        changed(topics={"orders": topic(partition(0), Partition(1, 1, 0, (1, 2), (1, 2), ()))}),
+        "info",
+        "topic orders",
+        "fewer than 3",
+    ),
     ("unequal-replicas", changed(topics=UNEQUAL), "warning", "topic orders", "fewer than 3 replicas: 1"),
     (
         "unequal-replicas",
