@@ -86,6 +86,7 @@ SHOWN = Listing(
 @local_listing(LISTED)
 def list_command(
     session: None,
+    place: typer.Context,
     state: Annotated[
         list[str] | None,
         typer.Option(
@@ -104,7 +105,7 @@ def list_command(
 ) -> View:
     """List the cluster changes made with logctl from this machine, the newest last.
 
-    -b, -C and their variables select a cluster, and on a terminal so does the current context.
+    -b and -C select a cluster. For a table on a terminal, so do their variables and the current context.
     Apache Kafka's tools have no equivalent: they keep no journal of changes.
 
     \b
@@ -117,7 +118,7 @@ def list_command(
 
     history = _history()
     wanted = checked_states(state or ())
-    selected = records_to_list(history.records, bootstrap, context, all_clusters=all_clusters)
+    selected = records_to_list(history.records, place, bootstrap, context, all_clusters=all_clusters)
     records = [record for record in selected if not wanted or record.state in wanted]
     items = [listed(one) for one in records[-limit if limit else 0 :]]
     names = cache(lambda: context_names(history.records))  # only a table reads the contexts
@@ -135,6 +136,7 @@ def list_command(
 @local_listing(SHOWN)
 def show_command(
     session: None,
+    place: typer.Context,
     plan_id: PlanId = None,
     bootstrap: options.Bootstrap = None,
     context: options.ContextName = None,
@@ -145,9 +147,9 @@ def show_command(
     Example:
       logctl audit show last
     """
-    from logctl.admin.contexts.target import ClusterTarget
+    from logctl.cli.shell.journal_selection import listed_target
 
-    history = _history_for(_history(), plan_id, ClusterTarget(bootstrap, context), is_confirmed=True)
+    history = _history_for(_history(), plan_id, listed_target(place, bootstrap, context), is_confirmed=True)
     return SHOWN.view([shown(history.find(required(plan_id, UNNAMED)))], **_of_journal(history))
 
 

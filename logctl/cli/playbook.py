@@ -304,6 +304,7 @@ def rehearse(
 @local_listing(RUNS)
 def history(
     session: None,
+    place: typer.Context,
     bootstrap: options.Bootstrap = None,
     context: options.ContextName = None,
     all_clusters: options.AllClusters = False,
@@ -318,7 +319,7 @@ def history(
     from logctl.admin.playbooks.runs import read_runs
     from logctl.cli.shell.journal_selection import records_to_list
 
-    records = records_to_list(read_runs(Journal()).records, bootstrap, context, all_clusters=all_clusters)
+    records = records_to_list(read_runs(Journal()).records, place, bootstrap, context, all_clusters=all_clusters)
     return RUNS.view([run_item(record) for record in records])
 
 

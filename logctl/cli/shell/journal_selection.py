@@ -1,13 +1,16 @@
 """Which records of the journal a command lists, and which record 'last' means.
 
 -b, -C and their variables select a cluster. The current context counts only at a terminal: a script that makes a change
-with -C and then undoes 'last' without -C means that change.
+with -C and then undoes 'last' without -C means that change. In listings, the variables too count only for a table on a
+terminal.
 """
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+
+import typer
 
 from logctl.admin.changes.recorded_clusters import Record, context_names, records_of
 from logctl.admin.contexts.contexts import load
@@ -19,11 +22,27 @@ from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 _LOOKUP_TIMEOUT = "5s"
 
 
+def listed_target(place: typer.Context, bootstrap: str | None, context: str | None) -> ClusterTarget:
+    """Return the cluster that a listing's options select, without the variables if a script reads the listing."""
+
+    def counts(name: str) -> bool:
+        source = place.get_parameter_source(name)
+        return _is_for_people(place) or (source is not None and source.name == "COMMANDLINE")
+
+    return ClusterTarget(bootstrap if counts("bootstrap") else None, context if counts("context") else None)
+
+
+def _is_for_people(place: typer.Context) -> bool:
+    return sys.stdout.isatty() and output.Format(place.params["form"]) in (output.Format.TABLE, output.Format.WIDE)
+
+
 def records_to_list(
-    records: Sequence[Record], bootstrap: str | None, context: str | None, *, all_clusters: bool = False
+    records: Sequence[Record], place: typer.Context, bootstrap: str | None, context: str | None, *, all_clusters: bool
 ) -> tuple[Record, ...]:
     """Return the records of the selected cluster, and print how many others there are."""
-    if not (bootstrap or context) and sys.stdout.isatty():
+    target = listed_target(place, bootstrap, context)
+    bootstrap, context = target.bootstrap, target.context
+    if not (bootstrap or context) and _is_for_people(place):
         context = load().current
     if all_clusters or not (bootstrap or context):
         return tuple(records)

@@ -22,6 +22,10 @@ def test_last_is_the_newest_change_of_the_selected_cluster(bootstrap, tmp_path, 
         assert logctl(f"audit list -o name -b {bootstrap.replace('127.0.0.1', 'localhost')}").out.split() == [east]
         assert logctl("audit list -o name -C east --all-clusters").out.split() == [east, west]
         assert "cluster west, but the connected cluster is east" in logctl(f"audit undo {west} -C east", 2).err
+        with monkeypatch.context() as patch:
+            patch.setenv("LOGCTL_CONTEXT", "east")
+            assert logctl("audit list -o name").out.split() == [east, west]
+            assert logctl("audit show last -o json").json["plans"][0]["name"] == west
         logctl("context use east")
         assert "is for west, but the current context is east" in logctl("audit undo last --dry-run").err
         assert "deleted topic last-east" in logctl("audit undo last -y -C east").err
