@@ -25,6 +25,7 @@ else of the smallest that has lived for two minutes and is smaller than itself.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
 
@@ -137,6 +138,7 @@ class FetchSession:
         "follower",
         "metadata_offset",
         "parked",
+        "partition_counts",
         "read_all_ms",
         "restless",
         "session_id",
@@ -152,6 +154,8 @@ class FetchSession:
         self.wakes_on_mark = follower == _CLIENT
         self.by_id = by_id
         self.wanted = wanted
+        self.partition_counts = Counter(topic for topic, _ in wanted)
+        """By the topic's name or id."""
         self.follower = follower
         self.broker_epoch = broker_epoch
         self.restless = dict(wanted)
@@ -170,6 +174,7 @@ class FetchSession:
             for asked in topic.partitions:
                 known = self.wanted.get((topic_key, asked.partition))
                 if known is None:
+                    self.partition_counts[topic_key] += 1
                     known = self.wanted[topic_key, asked.partition] = CachedPartition(
                         topic.topic, topic.topic_id, asked
                     )
@@ -182,6 +187,9 @@ class FetchSession:
         for key in _forgotten(body) if body.forgotten_topics_data else ():
             known = self.wanted.pop(key, None)
             if known is not None:
+                self.partition_counts[key[0]] -= 1
+                if not self.partition_counts[key[0]]:
+                    del self.partition_counts[key[0]]
                 self.restless.pop(key, None)
                 known.unwatch()
         if self.follower != _CLIENT:

@@ -41,7 +41,7 @@ _OF_TOPICS: Final = (
     ("replicationbytesout", "replication_bytes_out", "Bytes of the batches sent to followers."),
     ("totalproducerequests", "produces", "Produce requests, counted once per partition."),
     ("failedproducerequests", "failed_produces", "Failed produce requests, counted once per partition."),
-    ("totalfetchrequests", "fetches", "Fetch requests, counted once per partition read."),
+    ("totalfetchrequests", "fetches", "Fetch requests, counted once per partition."),
     ("failedfetchrequests", "failed_fetches", "Failed fetch requests, counted once per partition."),
 )
 

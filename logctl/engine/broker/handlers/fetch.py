@@ -219,7 +219,9 @@ class Fetching:
         except WireError as error:
             return FetchResponse(error_code=error.code)
         if (traffic := self.broker.appends.traffic) is not None:
-            traffic.fetched(self.broker.image, self._results, by_follower=self.follower != _NOT_A_REPLICA)
+            traffic.fetched(
+                self.broker.image, self._results, self._context.session, by_follower=self.follower != _NOT_A_REPLICA
+            )
         if (client := self.request.peer.client) is not None:
             for topic, size_bytes in self._consumed:
                 client.fetched[topic].pending += size_bytes

@@ -11,7 +11,7 @@ from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
 if TYPE_CHECKING:
-    from logctl.engine.broker.fetch_sessions import Read
+    from logctl.engine.broker.fetch_sessions import FetchSession, Read
     from logctl.engine.controller.image import Image
     from logctl.engine.log.appender import Appended
 
@@ -56,15 +56,27 @@ class TrafficByTopic(dict[bytes, TopicTraffic]):
     def __missing__(self, topic_id: bytes) -> TopicTraffic:
         return self.setdefault(topic_id, TopicTraffic())
 
-    def fetched(self, image: Image, results: Iterable[Read], *, by_follower: bool) -> None:
-        """A fetch is answered with these results."""
+    def fetched(
+        self, image: Image, results: Iterable[Read], session: FetchSession | None, *, by_follower: bool
+    ) -> None:
+        """Count an answered fetch. All partitions of a consumer's session count, also those that needed no read."""
+        counts = session.partition_counts.items() if session is not None and not by_follower else ()
+        for key, count in counts:
+            topic = image.topics.get(key) if isinstance(key, str) else image.topic_by_id(key)
+            if topic is not None:
+                self[topic.topic_id].fetches += count
         for wanted, data in results:
             by_name = wanted.topic_id == ZERO_UUID
             topic = image.topics.get(wanted.name) if by_name else image.topic_by_id(wanted.topic_id)
-            if topic is None or data.error_code in _NOT_READ:
+            if topic is None:
+                continue
+            if data.error_code in _NOT_READ:
+                if counts:
+                    self[topic.topic_id].fetches -= 1
                 continue
             traffic = self[topic.topic_id]
-            traffic.fetches += 1
+            if not counts:
+                traffic.fetches += 1
             traffic.failed_fetches += data.error_code not in _NO_FAILED_FETCH
             if by_follower:
                 traffic.replication_bytes_out += len(data.records)

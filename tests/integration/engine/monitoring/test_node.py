@@ -76,6 +76,17 @@ def traffic(node, topic):
     return {one.name[len(prefix) : -len("_total")]: one.value for one in found if one.labels["topic"] == topic}
 
 
+def test_each_fetch_of_a_session_counts_its_unchanged_partitions(node, client):
+    node.logctl("topic create unchanged")
+    request = fetch("unchanged")
+    request.session_epoch = 0
+    request.topics[0].partitions.append(FetchPartition(99))
+    session_id = client.ask(request, 12).session_id
+    for epoch in range(1, 5):
+        client.ask(FetchRequest(session_id=session_id, session_epoch=epoch), 12)
+    assert traffic(node, "unchanged")["totalfetchrequests"] == 5
+
+
 def test_the_counters_of_a_topic_equal_its_traffic_on_both_paths(node, client):
     node.logctl("topic create orders")
     before = scrape(node.metrics)
