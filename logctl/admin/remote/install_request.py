@@ -73,6 +73,11 @@ class InstallRequest(NamedTuple):
     unset: tuple[str, ...] = ()
     secure: bool = False
     ca: str | None = None
+    may_restart: bool = True
+
+    def unconfirmed(self) -> InstallRequest:
+        """Return the request for a run in which nobody can confirm a restart."""
+        return self._replace(may_restart=False)
 
     def check(self) -> None:
         """Nothing can be checked without the context."""
@@ -96,8 +101,10 @@ class InstallRequest(NamedTuple):
         if any(node.vote_listener for node in nodes):
             operation = SiteVoterChange(operation, QuorumSite.read(session), tuple(host.name for host in chosen))
         if executable and choice.upgraded:
-            from logctl.admin.remote.install_upgrade import with_upgrade
+            from logctl.admin.remote.install_upgrade import InstallWithoutUpgrade, with_upgrade
 
+            if not self.may_restart:
+                return InstallWithoutUpgrade(operation, f"the restart of {', '.join(choice.upgraded)} needs -y")
             return with_upgrade(session, operation, choice.upgraded, executable)
         return operation
 

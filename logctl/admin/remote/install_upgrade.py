@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan
@@ -13,7 +12,7 @@ from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.executable import LogctlExecutable
 from logctl.admin.remote.programs import ProgramChoice, ReplacePrograms, replacement
 from logctl.admin.remote.services import inventory_nodes
-from logctl.common.errors import Declined, Unreachable
+from logctl.common.errors import Cancelled, Declined, LogctlError
 
 
 class InstallAndUpgrade(NamedTuple):
@@ -30,9 +29,11 @@ class InstallAndUpgrade(NamedTuple):
         return self.upgrade.wants()._replace(resources=self.installation.wants().resources)
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        installation = self.installation.plan(snapshot)
-        with _upgrade_hint():
+        try:
             upgrade = self.upgrade.plan(snapshot)
+        except Declined as error:
+            return InstallWithoutUpgrade(self.installation, error.message).plan(snapshot)
+        installation = self.installation.plan(snapshot)
         return installation._replace(
             changes=(*installation.changes, *upgrade.changes),
             steps=(*installation.steps, *upgrade.steps),
@@ -42,23 +43,34 @@ class InstallAndUpgrade(NamedTuple):
         )
 
 
+class InstallWithoutUpgrade(NamedTuple):
+    """An installation that warns that running nodes keep their build, and gives the `reason`."""
+
+    installation: Operation
+    reason: str
+
+    def check(self) -> None:
+        self.installation.check()
+
+    def wants(self) -> SnapshotRequest:
+        return self.installation.wants()
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        plan = self.installation.plan(snapshot)
+        warning = f"running nodes keep their executable: {self.reason}; change it with `logctl node upgrade`"
+        return plan._replace(warnings=(*plan.warnings, warning))
+
+
 def with_upgrade(
     session: Session, installation: Operation, names: Sequence[str], executable: LogctlExecutable
-) -> InstallAndUpgrade:
-    """Add the upgrade of the named machines to an installation. Raises the refusals of `node upgrade`."""
-    with _upgrade_hint():
-        nodes = inventory_nodes(session, names, RollingOptions(blocking=False))
-    upgrade = replacement(session, nodes, ProgramChoice(executable))
-    session.deadline.renew()
-    return InstallAndUpgrade(installation, upgrade)
-
-
-@contextmanager
-def _upgrade_hint() -> Iterator[None]:
-    """Extend the hint of a refused restart, which may name options that only `node upgrade` has."""
+) -> Operation:
+    """Add the upgrade of the named machines to an installation, or a warning if `node upgrade` would refuse."""
     try:
-        yield
-    except (Declined, Unreachable) as error:
-        hint = "--executable would restart running nodes: install without it, and then use `logctl node upgrade`"
-        error.hint = f"{hint}; for that command, {error.hint}" if error.hint else hint
+        nodes = inventory_nodes(session, names, RollingOptions(blocking=False))
+        return InstallAndUpgrade(installation, replacement(session, nodes, ProgramChoice(executable)))
+    except Cancelled:
         raise
+    except LogctlError as error:
+        return InstallWithoutUpgrade(installation, error.message)
+    finally:
+        session.deadline.renew()

@@ -19,7 +19,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change, plan_or_continue, resume_plan
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
-from logctl.cli.shell.confirm import confirm, confirm_plan, warn_of
+from logctl.cli.shell.confirm import can_ask, confirm, confirm_plan, warn_of
 from logctl.cli.shell.documents import write_document
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format
@@ -44,6 +44,13 @@ class _OffersChoices(Protocol):
     def choices(self) -> View: ...
 
 
+@runtime_checkable
+class _HasOptionalPart(Protocol):
+    """A change that leaves out a part, with a warning, if nobody can confirm that part."""
+
+    def unconfirmed(self) -> Unresolved: ...
+
+
 def change(session: Session, operation: Operation | Unresolved, flags: ChangeFlags) -> int:
     """Plan the operation and carry it out as the flags say; returns the exit code."""
     if isinstance(operation, _OffersChoices):
@@ -53,6 +60,8 @@ def change(session: Session, operation: Operation | Unresolved, flags: ChangeFla
         # A wrong name or a guard ends the command now, not at the first failure that is to be repaired.
         first = plan_change(session, operation, Origin(flags.command))
         return _preview(first, flags) if flags.dry_run else _repeat(first, operation, flags)
+    if isinstance(operation, _HasOptionalPart) and not (flags.yes or flags.confirmed or flags.dry_run or can_ask()):
+        operation = operation.unconfirmed()
     return carry_out(plan_or_continue(session, operation, Origin(flags.command)), flags)
 
 
