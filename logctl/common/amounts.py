@@ -43,10 +43,11 @@ def plain_setting(name: str, text: str) -> str:
         return text
     last = name.rpartition(".")[2]
     if last in _SETTING_MS:
-        found, unit = span_ms(text), _SETTING_MS[last]
+        may_mean_months = "retention" in name or "compaction.lag" in name
+        found, unit = span_ms(text if may_mean_months else text.lower()), _SETTING_MS[last]
         plain_unit = "milliseconds" if last == "ms" else last
         hint = f"write a duration such as 7d, 12h, 30m, 10s or 500ms, or a plain number of {plain_unit}"
-        if re.search(r"M(?![A-Za-z])", text):
+        if may_mean_months and re.search(r"M(?![A-Za-z])", text):
             hint = "M could mean minutes or months: write minutes as in 6m, and months in days, as in 180d"
         return _whole(name, text, None if found is None else found / unit, last, "a duration", hint)
     if is_size(name) or is_byte_rate(name):

@@ -96,7 +96,7 @@ rows. The message always goes to stderr as well.
 ## Durations and times
 
 A duration is written `500ms`, `30s`, `5m`, `1d 12h`, `2 weeks` or `PT1H`. The unit `M` is refused, because it could
-mean months.
+mean months. Settings other than retentions and compaction lags read `M` as minutes.
 
 | Time | Meaning |
 | --- | --- |

@@ -73,7 +73,7 @@ def test_every_number_needs_a_unit_of_time(text):
 
 
 @pytest.mark.parametrize("text", ["6M", "1h6M", "6M1d"])
-def test_a_capital_m_is_refused_everywhere(text):
+def test_a_capital_m_is_refused_in_options_and_retentions(text):
     for read in (parse_duration_s, trim_age_ms, _period_ms, lambda text: filter_equals(text, 0)):
         with pytest.raises(UsageError):
             read(text)
@@ -82,6 +82,7 @@ def test_a_capital_m_is_refused_everywhere(text):
     with pytest.raises(UsageError) as refused:
         plain_setting("retention.ms", text)
     assert "minutes or months" in refused.value.hint
+    assert plain_setting("segment.ms", text) == plain_setting("segment.ms", text.lower())
 
 
 @pytest.mark.parametrize(
