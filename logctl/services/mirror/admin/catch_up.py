@@ -28,7 +28,7 @@ from logctl.services.mirror.admin.partition_progress import (
     with_purges,
 )
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
-from logctl.services.mirror.model.instance_status import copies_as_0_4, earlier_release_problem
+from logctl.services.mirror.model.instance_status import copies_as_0_4, earlier_release_problem, has_denied_extras
 from logctl.services.mirror.model.offset_map import OffsetTranslator
 from logctl.services.mirror.model.progress import PartitionStop, StopCause
 from logctl.services.mirror.model.source_history import SourceHistory
@@ -200,7 +200,9 @@ class CatchUp:
             raise self.refusal(f"cannot check whether every schema is copied: {error.message}", hint) from error
         for problem in plan.problems:
             raise self.refusal(problem.problem, f"{problem.advice}; {_WITHOUT_SCHEMAS}")
-        return (plan.as_0_4() if copies_as_0_4(control.instances.values(), now_ms()) else plan).pending
+        instances = control.instances.values()
+        lacks_extras = copies_as_0_4(instances, now_ms()) or has_denied_extras(instances, now_ms())
+        return (plan.as_0_4() if lacks_extras else plan).pending
 
     def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:
         """Why the target's topics are not complete yet. Raises FailoverRefused if copied records are lost."""

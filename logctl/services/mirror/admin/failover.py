@@ -55,7 +55,7 @@ from logctl.services.mirror.model.acls import narrowed_acls
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
-from logctl.services.mirror.model.instance_status import copies_as_0_4
+from logctl.services.mirror.model.instance_status import copies_as_0_4, has_denied_extras
 
 _QUIET_PERIOD: Final = "2s"
 
@@ -123,7 +123,7 @@ class FailOverMirror(NamedTuple):
 
             warnings += schema_warnings(session, reading, mirror, account.mirrored_topics())
         warnings += [*waiting_lines(mirror.control), *acl_warnings(source, target, mirror, deadline)]
-        warnings += _earlier_release_warnings(mirror, account)
+        warnings += _uncopied_warnings(mirror, account)
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stopping["left"] = leave_labels(left)
@@ -217,10 +217,16 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
-def _earlier_release_warnings(mirror: FoundMirror, account: SourceAccount) -> list[str]:
-    """Name the items that the failover cannot wait for, because the mirror's release may never copy them."""
+def _uncopied_warnings(mirror: FoundMirror, account: SourceAccount) -> list[str]:
+    """Name the items that the failover cannot wait for, because of the mirror's release or its rights."""
     kinds = AccountKind.ACL, AccountKind.SUBJECT, AccountKind.SETTING
     lacking = [item for item in account.items if item.kind in kinds and item.reason is AccountReason.NOT_YET]
+    extras = [item for item in lacking if item.kind is not AccountKind.ACL]
+    if extras and has_denied_extras(mirror.control.instances.values(), now_ms()):
+        return [
+            f"the mirror has not copied {named_items(extras)}: the target's registry has denied some of its writes; "
+            "set these items up on the target"
+        ]
     if not lacking or not copies_as_0_4(mirror.control.instances.values(), now_ms()):
         return []
     return [

@@ -33,13 +33,13 @@ from logctl.services.mirror.admin.schema_ids import (
 from logctl.services.mirror.admin.schema_settings import ComparedSettings, SettingsComparison, write_settings
 from logctl.services.mirror.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.model.instance_status import DENIED_EXTRA, MirrorProblem
 from logctl.services.mirror.model.selection import is_prefixed_copy, is_requested
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order
 from logctl.services.registry.admin.register import until_visible
-from logctl.services.registry.admin.settings import MODE
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
 from logctl.services.registry.admin.subjects import versions_by_subject
 from logctl.services.registry.admin.version_writer import VersionWriter
 
@@ -146,6 +146,7 @@ class SchemaCopier:
         self._target = target
         self._copied: dict[str, tuple[ExportedSubject, float]] = {}
         """The subjects that the target was seen to have, and when."""
+        self._is_global_denied = False
         self._settings_read_s: dict[str, float] = {}
         self._separated: tuple[IdsByContext, float] = {}, 0.0
         """The source's ids when the target's ids were last moved away from them, and when."""
@@ -160,6 +161,9 @@ class SchemaCopier:
             self._target.cluster.warn_operator(sentence)
         self._separate_ids(plan, deadline)
         failures = _write(registry_of(self._target.until(deadline)), plan)
+        if "" in failures and failures[""].area == DENIED_EXTRA:
+            self._is_global_denied = True  # from now on, the subjects get the source's level as their own
+            return [failures[""], *self(definition, topics, deadline)]
         for gap in plan.gaps:
             if gap.subject.name not in failures:
                 self._copied[gap.subject.name] = gap.subject, time.monotonic()
@@ -201,7 +205,8 @@ class SchemaCopier:
             if _is_of_other_topic(definition, topics, name) and not gap.missing:
                 gaps[name] = gap._replace(undeleted=())
         conflicts = _conflicts(target, gaps.values())
-        both = SettingsComparison(source, target, copies_global=_copies_global_settings(definition, wanted))
+        copies_global = not self._is_global_denied and _copies_global_settings(definition, wanted)
+        both = SettingsComparison(source, target, copies_global=copies_global)
         live = [name for name, copy in subjects.items() if _is_live(copy) and copy.name not in conflicts]
         settings = [
             both.of_subject(name, subjects[name].name, is_followed=_follows_settings(definition, topics, wanted, name))
@@ -235,9 +240,10 @@ def _is_live(subject: ExportedSubject) -> bool:
 
 
 def _copies_global_settings(definition: MirrorDefinition, wanted: WantedSubjects) -> bool:
-    """Whether the target's registry is only a copy. A shared registry, and the original in a failback, are not."""
+    """Whether the target's registry is only a copy. A shared registry, and the original in a failback, are not.
+    The registry of a mirror of some topics may be shared later."""
     has_own_subjects = not all(map(is_placeholder, wanted.present.keys() - wanted.stored.keys()))
-    return not (definition.has_prefix or definition.reverses or has_own_subjects)
+    return "*" in definition.topics and not (definition.has_prefix or definition.reverses or has_own_subjects)
 
 
 def _follows_settings(definition: MirrorDefinition, topics: Collection[str], wanted: WantedSubjects, name: str) -> bool:
@@ -382,12 +388,14 @@ def _write(target: SchemaRegistryClient, plan: SchemasPlan) -> dict[str, MirrorP
     failures: dict[str, MirrorProblem] = {}
 
     @contextmanager
-    def attempt(subject: str, problem: str = "") -> Iterator[None]:
+    def attempt(subject: str, problem: str = "", *, is_extra: bool = False) -> Iterator[None]:
         try:
             yield
         except (OperationFailed, AccessDenied) as error:
             problem = problem or f"schema subject {subject} is not copied"
-            failures.setdefault(subject, MirrorProblem("schemas", f"{problem}: {error.message}", error.hint))
+            is_warning = isinstance(error, AccessDenied) and (is_extra or subject in plan.unrelated)
+            area = DENIED_EXTRA if is_warning else "schemas"
+            failures.setdefault(subject, MirrorProblem(area, f"{problem}: {error.message}", error.hint))
         target.deadline.renew()
 
     gaps = {gap.subject.name: gap for gap in plan.gaps}
@@ -399,13 +407,15 @@ def _write(target: SchemaRegistryClient, plan: SchemasPlan) -> dict[str, MirrorP
                 gaps[name] = gap._replace(settings={**gap.settings, MODE: None})
     for name, step in VersionWriter(target, list(gaps.values()), target.delete).steps():
         for refusal in filter(None, (_refers_to_failure(entry, failures) for entry in gaps[name].missing)):
-            failures.setdefault(name, refusal)
+            is_warning = name in plan.unrelated and all(failure.area == DENIED_EXTRA for failure in failures.values())
+            failures.setdefault(name, refusal._replace(area=DENIED_EXTRA) if is_warning else refusal)
         if name not in failures:
             with attempt(name):
                 _await_versions(target, name, {entry.version for entry in step})
     for settings in plan.settings:
         if settings.is_pending or settings.subject in written:
-            with attempt(settings.subject or "", f"the settings of {settings.owner} are not copied"):
+            is_extra = not settings.subject or settings.target.get(COMPATIBILITY) == settings.wanted.get(COMPATIBILITY)
+            with attempt(settings.subject or "", f"the settings of {settings.owner} are not copied", is_extra=is_extra):
                 write_settings(target, settings)
     return failures
 

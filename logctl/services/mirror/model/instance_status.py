@@ -25,6 +25,9 @@ EARLIER_RELEASE: Final = (
     "an instance of the mirror runs an earlier release, which skips some topics by their names and stores no account",
     "restart `logctl mirror run` with this release",
 )
+DENIED_EXTRA: Final = "schema-extras"
+"""The area of a denied write that no copied record needs: a subject of another topic, or a setting other than a
+subject's level. Such a problem is only a warning, so the status has `has_denied_extras` in its place."""
 
 
 class PartitionStatus(NamedTuple):
@@ -68,6 +71,7 @@ class InstanceStatus(NamedTuple):
     """When the instance began its last complete comparison of the schema registries."""
     copies_whole_registry: bool = True
     """False up to release 0.4.0."""
+    has_denied_extras: bool = False
 
     def is_running(self, now_ms: int) -> bool:
         """By the clock. `running_instances` in control.py asks the group instead."""
@@ -84,9 +88,17 @@ def earlier_release_problem(instances: Iterable[InstanceStatus], now_ms: int) ->
 def copies_as_0_4(instances: Collection[InstanceStatus], now_ms: int) -> bool:
     """Whether the mirror runs, or ran last, as release 0.4.0 or earlier. Such a mirror copies no ACLs of transactional
     ids, no subjects of other topics, and of the registry's settings only the subjects' levels."""
+    return not all(status.copies_whole_registry for status in _running_or_latest(instances, now_ms))
+
+
+def has_denied_extras(instances: Collection[InstanceStatus], now_ms: int) -> bool:
+    """Return whether the target's registry has denied the mirror a write that no copied record needs."""
+    return any(status.has_denied_extras for status in _running_or_latest(instances, now_ms))
+
+
+def _running_or_latest(instances: Collection[InstanceStatus], now_ms: int) -> list[InstanceStatus]:
     running = [status for status in instances if status.is_running(now_ms)]
-    latest = sorted(instances, key=lambda status: status.updated_ms)[-1:]
-    return not all(status.copies_whole_registry for status in running or latest)
+    return running or sorted(instances, key=lambda status: status.updated_ms)[-1:]
 
 
 def status_records(status: InstanceStatus) -> dict[str, bytes]:

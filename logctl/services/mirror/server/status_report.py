@@ -72,6 +72,7 @@ class StatusReporter:
         state: str,
         deadline: Deadline,
         schemas_checked_ms: int | None = None,
+        has_denied_extras: bool = False,
     ) -> None:
         now_s, (last_s, records, size_bytes) = time.monotonic(), self._last
         self._last, span_s = (now_s, progress.records, progress.size_bytes), max(now_s - last_s, self._interval_s)
@@ -90,6 +91,7 @@ class StatusReporter:
             problems=tuple(problems),
             partitions=partition_statuses(self._shared, assignment, progress),
             schemas_checked_ms=schemas_checked_ms,
+            has_denied_extras=has_denied_extras,
         )
         self._log_changes(status)
         control, wanted = self._shared.control, status_records(status)

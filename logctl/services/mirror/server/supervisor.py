@@ -387,6 +387,7 @@ class MirrorSupervisor:
             state,
             deadline,
             schemas_checked_ms=self._follower.schemas_checked_ms,
+            has_denied_extras=self._follower.has_denied_extras,
         )
 
     def _problems(self) -> list[MirrorProblem]:

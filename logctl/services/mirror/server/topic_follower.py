@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
+from functools import cache
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline, now_ms
@@ -12,7 +13,7 @@ from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.acls import apply_acls, plan_acls
 from logctl.services.mirror.model.control import ControlReader
 from logctl.services.mirror.model.definition import MirrorDefinition, MirroredTopic
-from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.model.instance_status import DENIED_EXTRA, MirrorProblem
 from logctl.services.mirror.model.progress import PartitionStop
 from logctl.services.mirror.model.topic_changes import apply_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan
@@ -39,7 +40,7 @@ class FollowedTopics(NamedTuple):
 
 class TopicFollower:
     """Belongs to one thread, as do its two clusters. Any thread may read `schemas_checked_ms`, the start of the last
-    copy of schemas that reached both registries."""
+    copy of schemas that reached both registries, and `has_denied_extras`."""
 
     def __init__(
         self,
@@ -50,7 +51,9 @@ class TopicFollower:
         log: Callable[[str], None] = lambda message: None,
     ) -> None:
         self.schemas_checked_ms: int | None = None
+        self.has_denied_extras = False
         self._log = log
+        self._log_once = cache(log)
         self._source = source
         self._target = target
         self._control = ControlReader(target, name)
@@ -76,7 +79,12 @@ class TopicFollower:
         if definition.copies_schemas and self._copy_schemas is not None:
             try:
                 started_ms = now_ms()
-                problems += self._copy_schemas(definition, plan.partitions.keys(), deadline)
+                for problem in self._copy_schemas(definition, plan.partitions.keys(), deadline):
+                    if problem.area == DENIED_EXTRA:
+                        self.has_denied_extras = True
+                        self._log_once(f"Warning: {problem.problem}; a failover does not wait for this")
+                    else:
+                        problems.append(problem)
                 self.schemas_checked_ms = started_ms
             except LogctlError as error:
                 problems.append(MirrorProblem("schemas", error.message, error.hint))

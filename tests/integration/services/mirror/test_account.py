@@ -19,6 +19,8 @@ from support.waiting import wait_until
 
 from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
 from logctl.client.deadline import Deadline, now_ms
+from logctl.common.errors import AccessDenied
+from logctl.schemas.registry_client import SchemaRegistryClient
 from logctl.services.mirror.model.account_records import stored_account
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.control_json import decode, encode
@@ -416,6 +418,28 @@ def test_the_topic_of_the_targets_registry_and_its_transactional_ids_are_spared(
     assert "may cover the target's own transactional ids" in done.out + done.err
     listed = reasons(mirror_to_new("account", "-o", "json").json)
     assert listed["acl:allow User:ann write on transactional-id *"] == "not_supported"
+
+
+def test_denied_writes_that_no_record_needs_do_not_block_a_failover(pair: ClusterPair, monkeypatch) -> None:
+    def restricted(write):
+        def checked(registry, subject, *arguments, **options):
+            if subject in (None, "other-value"):
+                raise AccessDenied("not allowed")
+            return write(registry, subject, *arguments, **options)
+
+        return checked
+
+    for name in ("set_config", "set_mode"):
+        monkeypatch.setattr(SchemaRegistryClient, name, restricted(getattr(SchemaRegistryClient, name)))
+    pair.source.create("orders")
+    with running_registry("FULL") as old, running_registry() as new:
+        for context, side, url in (("old", pair.source, old.url), ("new", pair.target, new.url)):
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")
+        old.register("orders-value", avro_record("a"))
+        old.register("other-value", avro_record("b"))
+        assert "not allowed" in mirror_to_new("run", "--from", "old", "--schemas", "--once").err
+        assert new.get("/config/orders-value")["compatibilityLevel"] == "FULL"
+        assert re.search("has not copied .*other-value.*denied", mirror_to_new("failover", *QUIET).err)
 
 
 def test_a_failover_names_what_a_mirror_of_release_0_4_does_not_copy(pair: ClusterPair) -> None:

@@ -273,6 +273,13 @@ def test_settings_follow_also_for_a_read_only_subject_and_survive_the_way_back(b
     assert settings(both.source) == settings(both.target)
 
 
+def test_a_mirror_of_some_topics_leaves_the_global_level(both: Registries) -> None:
+    both.source.register("orders-value", avro_record("a"))
+    assert both.copier(DEFINITION._replace(topics=("orders",)), ["orders"], Deadline(120)) == []
+    levels = [both.target.get(path)["compatibilityLevel"] for path in ("/config", "/config/orders-value")]
+    assert levels == ["BACKWARD", "NONE"]
+
+
 def test_a_changed_or_removed_level_is_pending_until_the_next_round(both: Registries) -> None:
     both.source.register("orders-value", avro_record("a"))
     assert both.copy() == []
