@@ -41,7 +41,14 @@ class Bitnami:
         self.describes_node = "KAFKA_PROCESS_ROLES" not in variables and any(
             name.startswith((BITNAMI_PREFIX, "KAFKA_ENABLE_KRAFT", "KAFKA_KRAFT_CLUSTER_ID")) for name in variables
         )
+        self._has_logins = self.describes_node or self.mounted("server.properties") is not None
+        self._remarks: list[str] = []
         self.names = set(filter(_SECURITY_VARIABLE.fullmatch, variables))
+        file = root / "bitnami/kafka/config/server.properties"
+        if _may_exist(file) and (replaced := {name for name in variables if name.startswith(BITNAMI_PREFIX)}):
+            self.names |= replaced
+            self._read_names |= replaced
+            self._remarks.append(f"{', '.join(sorted(replaced))}: no effect, because {file} is mounted")
         self.cluster_id = self.initial_controllers = ""
         if self.describes_node:
             self.names |= variables.keys() & _FORMAT_VARIABLES
@@ -92,24 +99,41 @@ class Bitnami:
         """Return the login modules of the SASL `listeners`, and the SCRAM users of a new cluster. Raises UsageError."""
         entries: list[ConfigFileEntry] = []
         scram_users: dict[str, Secret] = {}
+        if not self._has_logins:
+            return entries, scram_users
+        nodes_use_scram = texts.get("sasl.mechanism.inter.broker.protocol", "").startswith("SCRAM")
         controllers = texts.get("controller.listener.names", "").upper().replace(",", " ").split()
         inter_broker = texts.get("inter.broker.listener.name") or texts.get("security.inter.broker.protocol", "")
         for listener in listeners:
             prefix = f"listener.name.{listener.lower()}."
             enabled = texts.get(prefix + _ENABLED) or texts.get(_ENABLED, "")
+            has_module = any(re.fullmatch(rf"({re.escape(prefix)}.*)?sasl\.jaas\.config", name) for name in texts)
             if listener in controllers:
                 users = own = self._node_user("CONTROLLER", "controller_user")
+                stored_users = {}
+                if not own and not has_module and texts.get("sasl.mechanism.controller.protocol") == "PLAIN":
+                    raise UsageError(
+                        f"listener {listener} requires a login, but this node has no password for it",
+                        "set KAFKA_CONTROLLER_PASSWORD; there is no default password",
+                    )
                 if own and (enabled := texts.get("sasl.mechanism.controller.protocol", enabled)):
                     entries.append(ConfigFileEntry(prefix + _ENABLED, enabled, "KAFKA_CONTROLLER_USER"))
             else:
                 own = self._node_user("INTER_BROKER", "user") if listener == inter_broker.upper() else {}
-                users = self._client_users() | own
+                clients = self._client_users()
+                users = clients | own
+                stored_users = users if nodes_use_scram else clients
+                if not clients and not has_module:
+                    self._remarks.append(
+                        f"warning: the variables give listener {listener} no user for clients; set KAFKA_CLIENT_USERS "
+                        "and KAFKA_CLIENT_PASSWORDS, because there is no default password"
+                    )
             for mechanism in (name for name in MECHANISMS if users and name in enabled):
                 options = next(({"username": name, "password": password} for name, password in own.items()), {})
                 if mechanism == "PLAIN":
                     options |= {f"user_{name}": password for name, password in users.items()}
                 else:
-                    scram_users |= {name: Secret(password) for name, password in users.items()}
+                    scram_users |= {name: Secret(password) for name, password in stored_users.items()}
                 entries.append(login_entry(listener, mechanism, options, "the users in Bitnami's variables"))
         return entries, scram_users
 
@@ -137,9 +161,11 @@ class Bitnami:
         return self._variables.get(variable, "")
 
     def remarks(self) -> Iterator[str]:
-        """Yield sentences about the variables that no other method has read, and about init scripts."""
+        """Yield sentences about variables without effect, missing users and init scripts."""
+        yield from self._remarks
         if unused := sorted(self.names - self._read_names):
-            yield f"{', '.join(unused)}: no effect, because no listener uses these logins or certificates"
+            scope = "" if self._has_logins else "; Bitnami's logins apply only to a node that KAFKA_CFG_* describes"
+            yield f"{', '.join(unused)}: no effect, because no listener uses these logins or certificates{scope}"
         for script in sorted(self._root.glob("docker-entrypoint-initdb.d/*.sh")):
             yield f"{script}: no effect, because this image runs no init scripts; run the script in another container"
 

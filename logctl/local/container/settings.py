@@ -104,7 +104,7 @@ def container_settings(variables: Mapping[str, str], overrides: Sequence[ConfigF
     sasl_listeners = [name for name in protocols if protocols[name].startswith("SASL_")]
     if jaas_file := java.jaas_file or _mounted_jaas_file(bitnami):
         entries += jaas_entries(jaas_file, sasl_listeners, texts)
-    logins, users = bitnami.logins(sasl_listeners, texts)
+    logins, users = bitnami.logins(sasl_listeners, {entry.name: entry.text for entry in entries} | texts)
     entries = _completed(entries, [*logins, *bitnami.tls_entries(protocols)])
     remarks += [*java.remarks(), *foreign.remarks(), *bitnami.remarks(), *_misspelt_listeners(entries, protocols)]
     remarks += [f"{file}: no effect, because this node has no Log4j" for file in sorted(mounted.glob("*log4j*"))]
@@ -118,6 +118,11 @@ def stands_for_variables(file: Path) -> bool:
         return False
     with file.open("rb") as content:
         return content.read(len(_VARIABLES_MARK)) == _VARIABLES_MARK
+
+
+def is_scripts_file(file: Path, texts: Mapping[str, str], root: Path) -> bool:
+    """Return whether the file, whose settings are `texts`, is the image's own unedited server.properties."""
+    return texts == _SCRIPTS_FILE and file.resolve().is_relative_to(root / "opt/kafka/config")
 
 
 def _mounted_jaas_file(bitnami: Bitnami) -> JavaOption | None:

@@ -31,6 +31,10 @@ _NEW_QUORUM: Final = (
     "warning: this controller starts a new quorum without topics, and brokers that join it set their partitions aside "
     "as stray; if the cluster has run before, stop the brokers and restore this controller's volume"
 )
+_USERS_KEPT: Final = (
+    "the volume keeps its SCRAM users: changes of KAFKA_CLIENT_USERS and of the password variables apply only to "
+    "PLAIN; change or delete SCRAM users with kafka-configs.sh"
+)
 
 
 def run_from_variables(variables: Mapping[str, str], flags: StartFlags, reporter: Reporter) -> None:
@@ -67,7 +71,7 @@ def format_if_new(container: ContainerSettings) -> list[str]:
     is_only_voter = is_founder or volumes.static_voter_ids(settings) == {settings.node_id}
     volumes.refuse_second_metadata_log(settings, is_only_voter=is_only_voter)
     if all(identities.values()):
-        return []
+        return [_USERS_KEPT] if container.users else []
     known_ids = (identity.cluster_id for identity in identities.values() if identity)
     cluster_id = container.cluster_id or next(known_ids, container.new_cluster_id)
     voters = STANDALONE if is_founder else voters

@@ -29,6 +29,8 @@ def default_log_dir(root: Path, fallback: str, metadata_dir: str) -> Path:
     folders = {name: root / name[1:] for name in (fallback, *_DATA_VOLUMES, SINGLE_NODE_FOLDER, BROKER_FOLDER)}
     used = [path for path in folders.values() if has_data(path)]
     used = [path for path in used if path != Path(metadata_dir)] or used
+    if len(used) > 1 and not any(folders[SINGLE_NODE_FOLDER].glob("*/*.log")):  # only kafka-storage has written there
+        used = [path for path in used if path != folders[SINGLE_NODE_FOLDER]]
     if len(used) > 1:
         raise UsageError(
             f"{' and '.join(map(str, used))} each hold a node's data, and the settings name no log directory",
@@ -44,12 +46,19 @@ def has_data(folder: Path) -> bool:
 
 
 def refuse_unusable(folder: Path) -> None:
-    """Raise LogctlError if the log directory was written with ZooKeeper, or only another user may write to it."""
+    """Raise LogctlError if the log directory is from ZooKeeper or an old Kafka, or is closed to this user."""
     with suppress(OSError, ValueError):  # the node reports files that it cannot read
-        if parse_properties((folder / META_PROPERTIES).read_text("utf-8")).get("version") == "0":
+        properties = parse_properties((folder / META_PROPERTIES).read_text("utf-8"))
+        if properties.get("version") == "0":
             raise UsageError(
                 f"{folder} holds the data of a cluster with ZooKeeper, whose topics this node cannot read",
                 "mount an empty volume; to keep the records, copy them from the old cluster with `logctl mirror`",
+            )
+        if properties.keys() == {"version", "cluster.id", "node.id"}:
+            raise UsageError(
+                f"{folder / META_PROPERTIES} has no directory.id, as in volumes from before Apache Kafka 3.7",
+                "back up the volume, and add the line directory.id=ID to the file, with an ID from `kafka-storage.sh "
+                "random-uuid`; or mount an empty volume, and copy the old container's records with `logctl mirror`",
             )
     nearest = next(filter(os.path.exists, (folder, *folder.absolute().parents)))
     for path in filter(os.path.exists, (nearest, folder / METADATA_FOLDER)):
@@ -59,7 +68,8 @@ def refuse_unusable(folder: Path) -> None:
             raise OperationFailed(
                 f"cannot use the log directory {folder}: user {os.getuid()} may not write to {path}, which belongs "
                 f"to user {owner}",
-                f"{as_owner}mount a volume that belongs to user {os.getuid()}",
+                f"{as_owner}run `chown -R {os.getuid()}` on the mounted folder, or set KAFKA_LOG_DIRS to a folder "
+                "that this user may write to",
             )
 
 

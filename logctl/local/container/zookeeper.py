@@ -7,6 +7,7 @@ from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.engine.config.addresses import ADVERTISED
+from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.config.config_file import ConfigFileEntry
 
 CONNECT_VARIABLES: Final = ("KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT")
@@ -14,6 +15,7 @@ RUNS_ALONE: Final = (
     "this broker starts on its own, without ZooKeeper: it keeps its metadata in its log directory, and forms no "
     "cluster with other brokers"
 )
+_AUTHORIZERS: Final = ("kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer")
 _FIRST_IDS: Final = (0, 1, 1001)
 """The usual ids of a first broker. ZooKeeper's generated ids begin at 1001."""
 _REPLICA_COUNTS: Final = (
@@ -25,8 +27,8 @@ _REPLICA_COUNTS: Final = (
 
 
 def single_broker_entries(entries: Sequence[ConfigFileEntry], variable: str) -> list[ConfigFileEntry]:
-    """Return the entries without a request for a generated id. Raises UsageError if they suggest several brokers, each
-    of which would become a separate cluster. `variable` names ZooKeeper."""
+    """Return the entries with KRaft's authorizer and without a request for a generated id. Raises UsageError if they
+    suggest several brokers, each of which would become a separate cluster. `variable` names ZooKeeper."""
     by_name = {entry.name: entry for entry in entries}
     for name, entry in by_name.items():
         number = int(entry.text) if entry.text.strip().isdecimal() else 0
@@ -42,4 +44,8 @@ def single_broker_entries(entries: Sequence[ConfigFileEntry], variable: str) -> 
                 f"{entry.place}: the setting {name} no longer exists, so clients would get another address",
                 "set KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://HOST:PORT",
             )
-    return [entry for entry in entries if (entry.name, entry.text) != ("broker.id", "-1")]
+    return [
+        entry._replace(text=STANDARD) if entry.text in _AUTHORIZERS else entry
+        for entry in entries
+        if (entry.name, entry.text) != ("broker.id", "-1")
+    ]

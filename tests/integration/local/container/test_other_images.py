@@ -106,8 +106,11 @@ def test_a_command_that_is_appended_to_confluents_scripts_adds_a_user(tmp_path: 
         user = "SCRAM-SHA-256=[name=alice,password=s3cret]"
         print(f"echo sasl.enabled.mechanisms=SCRAM-SHA-256 >> '{config}'", file=script)
         print(f"logctl apache kafka-storage format -t other -c '{config}' --add-scram '{user}'", file=script)
-    with Container(root, kraft(port, protocol="SASL_PLAINTEXT") | {"CLUSTER_ID": "own"}, scripts / "run") as container:
+    with (scripts / "bash-config").open("a") as script:
+        print("export CLUSTER_ID=own", file=script)
+    with Container(root, kraft(port, protocol="SASL_PLAINTEXT"), scripts / "run") as container:
         container.wait_until_ready()
+        assert "cluster.id=own" in (root / "tmp/kafka-logs/meta.properties").read_text()
         client = login(port, "SASL_PLAINTEXT", "SCRAM-SHA-256")
         write_order(client)
         properties = mount(root, "client.properties", "".join(f"{name}={text}\n" for name, text in client.items()))

@@ -16,12 +16,20 @@ from logctl.engine.config.catalogue import broker_settings
 from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.engine.quorum.election_state import ElectionState, encode_state
-from logctl.local.container.settings import DEFAULT_CLUSTER_ID, ROOT_VARIABLE, ContainerSettings, container_settings
+from logctl.local.container.script_format import ScriptFormat
+from logctl.local.container.settings import (
+    _SCRIPTS_FILE,
+    DEFAULT_CLUSTER_ID,
+    ROOT_VARIABLE,
+    ContainerSettings,
+    container_settings,
+)
 from logctl.local.container.start import format_if_new
 from logctl.local.container.variables import entries_of, setting_name, variable_name
 from logctl.local.container.volumes import unused_volume_warnings
 
 SASL = {"KAFKA_LISTENERS": "SASL_PLAINTEXT://127.0.0.1:1", "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN"}
+BITNAMI_SASL = {"KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://127.0.0.1:1"}
 TLS = {"KAFKA_ADVERTISED_LISTENERS": "SSL://kafka:9093"}
 CONTROLLER = {
     "KAFKA_NODE_ID": "1",
@@ -136,7 +144,14 @@ def test_a_listeners_name_with_one_underscore_gets_the_right_spelling(tmp_path: 
     [
         ({"KAFKA_CFG_AUTHORIZER_CLASS_NAME": "com.example.Authorizer", **VOTER}, "KAFKA_CFG_AUTHORIZER_CLASS_NAME"),
         ({"KAFKA_CFG_LISTENERS": "SSL://:9092", "KAFKA_CERTIFICATE_PASSWORD": "s3cret"}, "keystore"),
-        ({"KAFKA_CLIENT_USERS": "a,b", "KAFKA_CLIENT_PASSWORDS": "s3cret", **SASL}, "KAFKA_CLIENT_USERS"),
+        ({"KAFKA_CLIENT_USERS": "a,b", "KAFKA_CLIENT_PASSWORDS": "s3cret", **BITNAMI_SASL}, "KAFKA_CLIENT_USERS"),
+        (
+            {
+                "KAFKA_CFG_CONTROLLER_LISTENER_NAMES": "SASL_SSL",
+                "KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL": "PLAIN",
+            },
+            "KAFKA_CONTROLLER_PASSWORD",
+        ),
         ({"KAFKA_ENABLE_KRAFT": "yes", "KAFKA_NODE_ID_COMMAND": "echo 1"}, "KAFKA_NODE_ID_COMMAND"),
         ({"KAFKA_CFG_ZOOKEEPER_CONNECT": "a:2181", "KAFKA_CFG_DEFAULT_REPLICATION_FACTOR": "3"}, "several brokers"),
         ({"KAFKA_ZOOKEEPER_CONNECT": "a:2181", "KAFKA_ADVERTISED_HOST_NAME": "b"}, "KAFKA_ADVERTISED_LISTENERS"),
@@ -233,6 +248,7 @@ def test_a_broker_that_asks_zookeeper_for_an_id_is_node_1(tmp_path: Path) -> Non
 
 def test_existing_data_comes_before_an_empty_volume_and_a_second_folder_is_refused(tmp_path: Path) -> None:
     format_if_new(container(tmp_path))
+    mount(tmp_path, f"/tmp/kraft-combined-logs/__cluster_metadata-0/{0:020}.log", "records")
     mount_volumes(tmp_path, "/var/lib/kafka/data")
     assert checked(tmp_path).log_dirs == [f"{tmp_path}/tmp/kraft-combined-logs"]
     volume = f"{tmp_path}/var/lib/kafka/data"
@@ -252,8 +268,64 @@ def test_the_owner_of_a_closed_volume_is_named(tmp_path: Path, monkeypatch: pyte
     owner = tmp_path.stat().st_uid
     monkeypatch.setattr(os, "getuid", lambda: owner + 1)
     monkeypatch.setattr(os, "access", lambda path, mode: False)
-    with pytest.raises(OperationFailed, match=f"belongs to user {owner}"):
+    with pytest.raises(OperationFailed, match=f"belongs to user {owner}") as raised:
         format_if_new(container(tmp_path))
+    assert all(remedy in str(raised.value.hint) for remedy in (f"chown -R {owner + 1}", "KAFKA_LOG_DIRS"))
+
+
+def test_a_volume_without_a_directory_id_is_refused_with_a_remedy(tmp_path: Path) -> None:
+    mount(tmp_path, "/var/lib/kafka/data/meta.properties", "version=1\nnode.id=1\ncluster.id=a")
+    assert "add the line directory.id=" in refusal(tmp_path)
+
+
+@pytest.mark.parametrize("name", ["authorizer.AclAuthorizer", "auth.SimpleAclAuthorizer"])
+def test_zookeepers_authorizer_becomes_the_standard_authorizer(tmp_path: Path, name: str) -> None:
+    settings = texts(tmp_path, KAFKA_ZOOKEEPER_CONNECT="a:2181", KAFKA_AUTHORIZER_CLASS_NAME=f"kafka.security.{name}")
+    assert settings["authorizer.class.name"].endswith(".StandardAuthorizer")
+
+
+@pytest.mark.parametrize("variables", [{}, VOTER])
+def test_formatting_the_scripts_file_also_formats_the_volume(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variables: dict[str, str]
+) -> None:
+    scripts_folder, volume = tmp_path / "tmp/kraft-combined-logs", tmp_path / "var/lib/kafka/data"
+    monkeypatch.setitem(_SCRIPTS_FILE, "log.dirs", str(scripts_folder))
+    file = mount(tmp_path, "/opt/kafka/config/server.properties", "\n".join(map("=".join, _SCRIPTS_FILE.items())))
+    mount_volumes(tmp_path, "/var/lib/kafka/data")
+    for cluster_id in ("first", "second"):
+        formatting = ScriptFormat(str(file), cluster_id, {ROOT_VARIABLE: str(tmp_path), **variables})
+        formatting.run("standalone", ["SCRAM-SHA-256=[name=alice,password=p]"])
+        assert checked(tmp_path, **variables).log_dirs == [str(volume)]
+        assert b"alice" in (volume / "bootstrap.checkpoint").read_bytes()
+        scripts_folder.rename(tmp_path / cluster_id)  # a new container has an empty /tmp
+
+
+def test_bitnamis_mounted_file_replaces_its_variables(tmp_path: Path) -> None:
+    mount(tmp_path, "/bitnami/kafka/config/server.properties", "listeners=SASL_PLAINTEXT://a:1")
+    variables = {"KAFKA_CFG_LISTENERS": "PLAINTEXT://a:1"}
+    assert texts(tmp_path, **variables)["listeners"] == "SASL_PLAINTEXT://a:1"
+    assert "KAFKA_CFG_LISTENERS: no effect" in container(tmp_path, **variables).remarks[0]
+
+
+@pytest.mark.parametrize(("mechanism", "users"), [("PLAIN", []), ("SCRAM-SHA-512", ["user"])])
+def test_the_inter_broker_user_is_stored_only_for_scram(tmp_path: Path, mechanism: str, users: list[str]) -> None:
+    variables = BITNAMI_SASL | {
+        "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "SASL_PLAINTEXT",
+        "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": mechanism,
+    }
+    assert list(container(tmp_path, **variables, KAFKA_INTER_BROKER_PASSWORD="p").users) == users
+
+
+def test_bitnamis_users_do_not_apply_to_another_images_variables(tmp_path: Path) -> None:
+    made = container(tmp_path, **SASL | {"KAFKA_SASL_ENABLED_MECHANISMS": "SCRAM-SHA-512"}, KAFKA_CLIENT_PASSWORDS="p")
+    assert not made.users
+    assert "KAFKA_CLIENT_PASSWORDS: no effect" in made.remarks[0]
+
+
+def test_missing_users_and_kept_users_are_logged(tmp_path: Path) -> None:
+    assert "KAFKA_CLIENT_PASSWORDS" in container(tmp_path, **BITNAMI_SASL).remarks[0]
+    made = container(tmp_path, **BITNAMI_SASL, KAFKA_CLIENT_PASSWORDS="p")
+    assert ["keeps its SCRAM users" in format_if_new(made)[-1] for _ in range(2)] == [False, True]
 
 
 def test_the_ids_of_static_voters_cannot_change_once_the_log_has_records(tmp_path: Path) -> None:
