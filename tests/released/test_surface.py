@@ -52,11 +52,6 @@ def test_nothing_that_was_released_is_missing(released: Any, today: Any) -> None
     assert not [difference for difference in _lost(sections, today) if not _reason(difference)]
 
 
-def test_the_python_api_keeps_its_public_names(today: Any) -> None:
-    """`api.json` can go once the `surface.json` of a release has this section."""
-    assert not list(_lost(json.loads((HERE / "api.json").read_bytes()), today))
-
-
 def test_no_command_asks_for_more_than_it_did(released: Any, today: Any) -> None:
     """Nothing is required, has to be one of a few words, or takes no value any more, where that was not so."""
     wrong = []

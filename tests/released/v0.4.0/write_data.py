@@ -89,7 +89,7 @@ def write(folder: Path) -> None:
 
 
 @contextmanager
-def _running(folder: Path, name: str, port: int, *more: str) -> Iterator[Shell]:
+def running(folder: Path, name: str, port: int, *more: str) -> Iterator[Shell]:
     shell = Shell(folder / "home" / name, port)
     try:
         shell.up(folder / name, *each("-c", *SETTINGS, *GROUP_SETTINGS), *more)
@@ -156,12 +156,12 @@ def _queries(shell: Shell) -> None:
         )
     shell("sql", STATEMENTS, "-y")
     for table, count in (("trails", 2), ("habits", 1), ("mayors", 1)):
-        _await_rows(shell, table, count)
+        await_rows(shell, table, count)
     for topic, records in inputs.items():
         shell("topic", "trim", topic, "--before-offset", str(len(records)), "-y")
 
 
-def _await_rows(shell: Shell, table: str, count: int) -> None:
+def await_rows(shell: Shell, table: str, count: int) -> None:
     """Waits until the table has its rows, and its query has read all input and written its changelog."""
 
     def progress() -> tuple[int, bool]:
@@ -193,7 +193,7 @@ def _standby(source: Shell, folder: Path) -> None:
     operator has refused the source's change to compaction."""
     source("topic", "create", "notes")
     source("record", "produce", "notes", "-K", "=", given="a=1\na=2\n")
-    with _running(folder, "standby", STANDBY_PORT) as shell:
+    with running(folder, "standby", STANDBY_PORT) as shell:
         topics = each("--topic", "jobs", "notes", "_sch*")
         mirror = ("mirror", "run", "--from", "source", "--to", shell.address, *topics, "--group", "workers", "--once")
         shell("context", "add", "source", "-b", source.address)
@@ -208,7 +208,7 @@ def _standby(source: Shell, folder: Path) -> None:
 
 def _eligible(folder: Path) -> None:
     """Node 2 stops first, so it has every committed record but is not in sync."""
-    with _running(folder, "eligible", ELIGIBLE_PORT, "--nodes", "3") as shell:
+    with running(folder, "eligible", ELIGIBLE_PORT, "--nodes", "3") as shell:
         shell("topic", "create", "ledger", "--replica-assignment", "3:2", "--config", "min.insync.replicas=2")
         shell("record", "produce", "ledger", given="one\ntwo\n")
         shell("node", "stop", "2", "--data", str(folder / "eligible"))
@@ -222,13 +222,13 @@ def _logins(folder: Path) -> None:
     with patch.multiple(authority, _AUTHORITY_DAYS=CENTURY.days, _CLOCKS_DIFFER=CENTURY / 10):
         make(folder / "logins" / "tls", [node], CENTURY.days, replace=False)
     services = ("--with", f"registry:{LOGINS_REGISTRY_PORT},sql", "--metrics-port", str(LOGINS_METRICS_PORT))
-    with _running(folder, "logins", LOGINS_PORT, "--secure", "--service-logins", *services) as shell:
+    with running(folder, "logins", LOGINS_PORT, "--secure", "--service-logins", *services) as shell:
         del shell.env["LOGCTL_BOOTSTRAP_SERVER"]  # the context of `up --secure` has the login
         shell("topic", "create", "clicks")
         shell("record", "produce", "clicks", given='{"page": "home"}\n')
         shell("sql", "CREATE STREAM clicks (page VARCHAR) WITH (KAFKA_TOPIC = 'clicks', VALUE_FORMAT = 'JSON')", "-y")
         shell("sql", "CREATE TABLE views AS SELECT page, COUNT(*) AS total FROM clicks GROUP BY page", "-y")
-        _await_rows(shell, "views", 1)
+        await_rows(shell, "views", 1)
         save_answers(shell, folder / "answers" / "logins", {noun: (noun, "list") for noun in ("user", "acl", "schema")})
     save(folder / "logins.json", {path.stem: path.read_text() for path in folder.glob("logins/logins/*.login")})
 
