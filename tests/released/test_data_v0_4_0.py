@@ -21,7 +21,7 @@ def test_a_reader_of_an_aggregate_is_warned_and_gets_every_update_from_then_on(s
         "CREATE STREAM updates (visitor STRING KEY, pages BIGINT) WITH (KAFKA_TOPIC='HABITS', VALUE_FORMAT='JSON');"
         "CREATE STREAM seen AS SELECT * FROM updates",
     )
-    assert "is of an earlier release and has merged them" in created.err
+    assert "is of an earlier release and has merged its updates" in created.err
     settles(lambda: described(source, "seen")["state"], "running", 60)
     source("topic", "alter", "HABITS", "--config", "cleanup.policy=delete", "--config", "retention.ms=-1", "-y")
     visits = (json.dumps({"visitor": "eve", "page": page, "seen": 110_000}) for page in "abc")
