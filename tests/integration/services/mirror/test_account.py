@@ -88,6 +88,19 @@ def mirror_to_new(verb: str, *words: str, code: int = 0) -> CommandResult:
     return done
 
 
+PLANNED_REASONS = {
+    **dict.fromkeys(("topic:orders", "group:billing", "subject:orders-value"), None),
+    **dict.fromkeys(("topic:pii", "group:test-1", "subject:pii-value"), "rule"),
+    **dict.fromkeys(("user:ann", "quota:user=ann"), "not_supported"),
+    "topic:__consumer_offsets": "internal",
+    "topic:_schemas": "service_topic",
+    "group:__probe-1": "reserved_name",
+    "acl:allow User:ann write on topic orders": "at_failover",
+    "acl:allow User:ann write on topic pii": "rule",
+    "acl:allow User:ann write on transactional-id t": "at_failover",
+}
+
+
 def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
     pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -111,17 +124,7 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
         assert plain["subject:orders-value"] == plain["acl:allow User:ann write on topic orders"] == "not_requested"
         options += ("--acls", "--schemas", "--exclude-subject", "pii-*")
         planned = mirror("run", *options, "--dry-run", "-o", "json").json["account"]
-        assert reasons(planned) == {
-            **dict.fromkeys(("topic:orders", "group:billing", "subject:orders-value"), None),
-            **dict.fromkeys(("topic:pii", "group:test-1", "subject:pii-value"), "rule"),
-            **dict.fromkeys(("user:ann", "quota:user=ann"), "not_supported"),
-            "topic:__consumer_offsets": "internal",
-            "topic:_schemas": "service_topic",
-            "group:__probe-1": "reserved_name",
-            "acl:allow User:ann write on topic orders": "at_failover",
-            "acl:allow User:ann write on topic pii": "rule",
-            "acl:allow User:ann write on transactional-id t": "at_failover",
-        }
+        assert reasons(planned) == PLANNED_REASONS
         lines = [line for line in mirror("run", *options, "--dry-run").out.splitlines() if line.startswith("  ")]
         assert lines == [line for line in mirror("run", *options, "--once").out.splitlines() if line.startswith("  ")]
         assert mirror("account", "-o", "json").json["items"] == planned["items"]
