@@ -76,7 +76,7 @@ class InstallRequest(NamedTuple):
     may_restart: bool = True
 
     def unconfirmed(self) -> InstallRequest:
-        """Return the request for a run in which nobody can confirm a restart."""
+        """Return the request for a run without a terminal or -y, which restarts no node."""
         return self._replace(may_restart=False)
 
     def check(self) -> None:

@@ -46,7 +46,7 @@ class _OffersChoices(Protocol):
 
 @runtime_checkable
 class _HasOptionalPart(Protocol):
-    """A change that leaves out a part, with a warning, if nobody can confirm that part."""
+    """A change that leaves out a part that needs confirmation, with a warning, in a run without a terminal or -y."""
 
     def unconfirmed(self) -> Unresolved: ...
 

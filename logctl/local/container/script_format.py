@@ -17,6 +17,7 @@ from logctl.local.container.settings import (
     last_of_each,
     stands_for_variables,
 )
+from logctl.wire.stored.user_scram_credential_record import UserScramCredentialRecord
 
 
 class ScriptFormat:
@@ -38,10 +39,10 @@ class ScriptFormat:
     def run(self, voters: str, scram_arguments: Sequence[str]) -> list[str]:
         """Format the log directories; returns what was done. Raises LogctlError."""
         credentials = [parse_credential(text) for text in scram_arguments]
-        messages = self._format_for_variables(voters, scram_arguments) if self._is_scripts_file else []
+        messages = self._format_for_variables(voters, credentials) if self._is_scripts_file else []
         return messages + format_node(self._entries, self.cluster_id, voters, credentials=credentials)
 
-    def _format_for_variables(self, voters: str, scram_arguments: Sequence[str]) -> list[str]:
+    def _format_for_variables(self, voters: str, credentials: Sequence[UserScramCredentialRecord]) -> list[str]:
         """Format the entry point's directories, unless they have data or are those of the file."""
         container = container_settings(self._variables)
         settings = Settings.of(container.entries)
@@ -56,6 +57,5 @@ class ScriptFormat:
         if voters and (volumes.static_voter_ids(settings) or not settings.is_controller):
             voters = ""
             messages.append(f"the container's variables determine the voters for {folders[0]}")
-        credentials = [parse_credential(text) for text in scram_arguments]
         cluster_id = container.cluster_id or self.cluster_id
         return messages + format_node(last_of_each(container.entries), cluster_id, voters, container.users, credentials)
