@@ -19,7 +19,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
-from logctl.admin.changes.executor import Recorder, execute, raise_refusal
+from logctl.admin.changes.executor import Recorder, execute
 from logctl.admin.changes.guard import (
     Facts,
     GuardDecision,
@@ -88,8 +88,12 @@ class ChangeRun:
 
     def validate(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
-        raise_refusal(self.whole_plan, self.session, self._left)
+        from logctl.admin.changes.validation import validate_plan
+
+        doubts = validate_plan(self.whole_plan, self.session, self._left)
         self.assess()
+        known = self.plan.consequences or ()
+        self.plan = self.plan._replace(consequences=(*(doubt for doubt in doubts if doubt not in known), *known))
 
     def assess(self, *, warnings_only: bool = False) -> None:
         """Add the consequences to the plan: all for a preview, or only the warnings, which cost fewer requests."""

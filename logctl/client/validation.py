@@ -13,16 +13,19 @@ from logctl.client.routing import Cluster
 def may_validate(cluster: Cluster, deadline: Deadline, *, is_topic_config: bool = False) -> bool:
     """Return whether the cluster may get the request. Otherwise `cluster.skipped_validation` is set to the reason."""
     trait = Trait.TOPIC_CONFIG_VALIDATION if is_topic_config else Trait.VALIDATION
-    if cluster.is_read_only:
-        cluster.skipped_validation = "read-only mode sends no changing request"
-    elif cluster.always_validates or description_of(cluster, deadline).fact(trait).is_offered:
+    is_forced = cluster.always_validates and not cluster.is_read_only
+    if is_forced or description_of(cluster, deadline).fact(trait).is_offered:
         return True
-    else:
-        cluster.skipped_validation = "this kind of broker might carry out a request that it should only validate"
+    cluster.skipped_validation = "this kind of broker might carry out a request that it should only validate"
     return False
+
+
+def unvalidated_sentence(cluster: Cluster) -> str:
+    """Return the warning for a preview whose validation was skipped."""
+    return f"the cluster has not validated this change, and may refuse it: {cluster.skipped_validation}"
 
 
 def warn_if_unvalidated(cluster: Cluster) -> None:
     """Warn that a preview lacks the cluster's validation, if a request was left out."""
-    if reason := cluster.skipped_validation:
-        cluster.warn_operator(f"the cluster has not validated this change, and may refuse it: {reason}")
+    if cluster.skipped_validation:
+        cluster.warn_operator(unvalidated_sentence(cluster))

@@ -9,7 +9,8 @@ from typing import Annotated, Any, Final, NamedTuple, TypedDict, TypeVar
 
 _Assessor = TypeVar("_Assessor")
 NOTES_ONLY: Final[set[object]] = set()
-ALSO_IN_WARNINGS: Final = ("access-lost", "members-removed", "writes-blocked")
+NOT_VALIDATED: Final = "not-validated"
+ALSO_IN_WARNINGS: Final = ("access-lost", "members-removed", "writes-blocked", NOT_VALIDATED)
 """The kinds whose warnings JSON also lists under `warnings`, where scripts written for release 0.3 look for them."""
 
 

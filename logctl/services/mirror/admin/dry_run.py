@@ -19,7 +19,7 @@ from logctl.client.admin.share_positions import group_obstacles, read_offsets, s
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.client.validation import warn_if_unvalidated
+from logctl.client.validation import unvalidated_sentence
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.mirror.admin.account import source_account
 from logctl.services.mirror.admin.account_listing import ListedAccount
@@ -115,7 +115,6 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
     source, target, deadline = reading.cluster, writing.cluster, writing.deadline
     control = read_control(target, definition.name, deadline)
     plan = plan_topics(source, target, definition, deadline, control)
-    warn_if_unvalidated(target)
     failures: dict[str, LogctlError] = {
         f"topic {topic}": OperationFailed(stop.problem, stop.advice) for topic, stop in plan.stops.items()
     }
@@ -142,7 +141,7 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
     groups, active = _groups(source, target, plan, failures, deadline)
     deadline.renew()
     account = source_account(reading, writing, definition, control, plan=plan)
-    warnings = plan.warnings()
+    warnings = plan.warnings() + ([unvalidated_sentence(target)] if target.skipped_validation else [])
     schemas = _schemas(reading, writing, plan, control, failures, warnings) if definition.copies_schemas else None
     facts = DryRunFacts(
         mirror=definition.name,
