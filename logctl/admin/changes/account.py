@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Protocol
+from typing import Any, Final, Protocol
 
 from logctl.admin.changes.events import (
     ChangeIgnored,
@@ -25,6 +25,12 @@ from logctl.admin.changes.preview import service_lines
 from logctl.admin.changes.snapshot import Resource
 from logctl.common.errors import DeadlineExceeded, LogctlError
 from logctl.security.secrets import concealed
+
+_INVALID_INPUT: Final = (
+    "INVALID_CONFIG", "INVALID_PARTITIONS", "INVALID_REPLICA_ASSIGNMENT", "INVALID_REPLICATION_FACTOR",
+    "INVALID_REQUEST", "INVALID_TOPIC_EXCEPTION", "POLICY_VIOLATION", "UNACCEPTABLE_CREDENTIAL",
+)  # fmt: skip
+"""Kafka's errors for wrong values, which a resumed plan would send again."""
 
 
 class Display(Protocol):
@@ -105,6 +111,8 @@ class ChangeAccount:
 
     def how_to_go_on(self) -> str:
         going = f"continue the unfinished change with `logctl audit resume {self.plan_id}`"
+        if any(error.kafka_name in _INVALID_INPUT for error in self.failed.values()):
+            going = "correct the refused values in the file or the arguments, and repeat the command"
         if any(step.undo is not None for step in self.plan.steps):
             going += f", or undo the completed steps with `logctl audit undo {self.plan_id}`"
         return going

@@ -101,6 +101,15 @@ def test_a_partial_failure_is_reported_as_text_and_as_data(
     )
 
 
+def test_an_invalid_value_is_to_be_corrected_instead_of_resumed(session: Session) -> None:
+    refused = fake_resources.faults["b"] = OperationFailed("cannot paint toy b: no such colour")
+    refused.kafka_name = "INVALID_CONFIG"
+    with pytest.raises(PartialFailure) as partial:
+        carry_out(ChangeRun(session, fake_resources.painting("a", "b")), ChangeFlags())
+    assert partial.value.hint.startswith("correct the refused values")
+    assert "audit resume" not in partial.value.hint
+
+
 def test_csv_has_a_row_for_each_change(session: Session, capsys: pytest.CaptureFixture[str]) -> None:
     assert carry_out(ChangeRun(session, fake_resources.painting("a", "b")), ChangeFlags(form=Format.CSV)) == 0
     titles, first, second = capsys.readouterr().out.splitlines()
