@@ -87,7 +87,7 @@ def ssh_host(name: str, user: str | None = None) -> SshHost:
     try:
         found = config.lookup(name)
         port = int(found["port"]) if "port" in found else None
-    except (ValueError, KeyError, ImportError, CouldNotCanonicalize) as error:  # `Match exec` needs another library
+    except (ValueError, KeyError, OSError, CouldNotCanonicalize) as error:
         raise UsageError(f"{_FILE} cannot be applied to host {name}: {error or type(error).__name__}") from None
     kind, _, proxy = found.get("proxy", "").partition(" ")
     proxy = "" if proxy.lower() == "none" else proxy
@@ -114,14 +114,15 @@ def _is_ignored(key: str, value: object) -> bool:
 def _parsed(path: Path, stamp: int, user: str | None) -> tuple[paramiko.SSHConfig, dict[str, str]]:
     """The file, and the names of its options as they are written. `stamp`: when it was changed, so that a changed file
     is read again."""
-    from paramiko.config import SSHConfig
     from paramiko.ssh_exception import ConfigParseError
+
+    from logctl.admin.contexts.ssh.config_parser import SshConfigParser
 
     try:
         lines = [*([f"User {user}"] if user else []), *_lines(path, "Host *", _DEEPEST)]
         lines = [new for line in lines for new in _rewritten(line)]
         names = [line.split()[0] for line in lines]
-        return SSHConfig.from_text("\n".join(lines)), {name.lower(): name.replace("_", " ") for name in names}
+        return SshConfigParser.from_text("\n".join(lines)), {name.lower(): name.replace("_", " ") for name in names}
     except (OSError, ValueError, ConfigParseError) as error:
         raise UsageError(
             f"{_FILE} cannot be read: {error}", "run `ssh -G HOST` to check the SSH configuration"

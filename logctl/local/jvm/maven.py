@@ -65,7 +65,9 @@ def copy_artifacts(request: MavenRequest, folder: Path, progress: Progress | Non
 def _follow(command: list[str], request: MavenRequest, progress: Progress | None) -> None:
     """Run Maven and report the files that it fetches. Raises when it fails."""
     output: list[str] = []
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    with subprocess.Popen(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
         assert process.stdout is not None
         late = Timer(MAVEN_TIMEOUT_S, process.kill)
         late.start()
