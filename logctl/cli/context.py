@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
@@ -343,13 +344,28 @@ def _warnings(context: Context, before: Context | None) -> Iterator[str]:
     from logctl.admin.contexts.inventory import tunnel_hosts
     from logctl.admin.contexts.properties import from_file, relative_paths
 
-    name = context.name
     yield from relative_paths(from_file(context.command_config)[0] if context.command_config else ())
     for host in tunnel_hosts(context):
         if ignored := [option for option in host.ssh.ignored if option.lower() != "userknownhostsfile"]:
             yield f"logctl ignores these options of ~/.ssh/config for {host.name}: {', '.join(ignored)}"
-    if before is None:
-        return
+    if before is not None:
+        yield from _losses(context, before)
+
+
+def _losses(context: Context, before: Context) -> Iterator[str]:
+    """Yield a warning for each field that a context loses when it is replaced."""
+    name = context.name
+    if before.command_config and not context.command_config:
+        yield (
+            f"context {name} no longer reads the client properties in {before.command_config}, such as TLS and the "
+            f"login; to keep them, add --command-config {shlex.quote(before.command_config)}"
+        )
+    if dropped := [key for key in before.properties if key not in context.properties]:
+        yield f"context {name} no longer sets {', '.join(dropped)}; to keep a property, add -X NAME=VALUE"
+    if before.colour and not context.colour:
+        yield f"context {name} no longer has a colour; to keep it, add --colour {before.colour}"
+    if before.proxy_password and context.proxy and not context.proxy_password:
+        yield f"context {name} no longer has the proxy's password; to keep it, add --proxy-password SOURCE"
     if before.cluster_id and not context.cluster_id:
         yield (
             f"context {name} no longer expects cluster id {before.cluster_id}, and accepts any cluster; "
@@ -364,6 +380,8 @@ def _warnings(context: Context, before: Context | None) -> Iterator[str]:
     has_lost_tunnel = (before.ssh or before.proxy) and not (context.ssh or context.proxy)
     if has_lost_tunnel or (before.address_map and not context.route_options):
         yield f"context {name} now connects directly; to keep its route, add {before.route_options}"
+    elif unmapped := [address for address in before.address_map if address not in context.address_map]:
+        yield f"context {name} no longer maps {', '.join(unmapped)}; to keep its route, add {before.route_options}"
 
 
 def remove_command(name: Name) -> None:

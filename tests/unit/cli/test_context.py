@@ -265,3 +265,13 @@ def test_a_variable_that_replaces_the_address_of_a_context_is_named(run, cluster
     keep(Context("a", "elsewhere:1"))
     monkeypatch.setenv("LOGCTL_BOOTSTRAP_SERVER", cluster.bootstrap)
     assert "replaces the address of context a" in run("topic", "list", "-C", "a")[1]
+
+
+def test_replacing_a_context_names_all_that_it_drops_but_no_secret(run: Run, tmp_path: Path) -> None:
+    (file := tmp_path / "client.properties").write_text("security.protocol=SSL\n")
+    properties = {"client.id": "ops", "sasl.password": "hunter2"}
+    keep(Context("a", "kafka:1", properties, str(file), colour="red", address_map={"x": "y", "kept": "y"}))
+    _, warnings = run("context", "add", "a", "-b", "kafka:1", "--replace", "-Xclient.id=ops", "--map-address=kept=y")
+    for loss in (f"--command-config {file}", "no longer sets sasl.password;", "--colour red", "no longer maps x;"):
+        assert loss in warnings
+    assert "hunter2" not in warnings
