@@ -34,6 +34,7 @@ from logctl.common.process_lock import lock_holder
 from logctl.local import local_nodes
 from logctl.local.apache.layout import ApacheMember, files_of
 from logctl.local.apache.node import ApacheNode
+from logctl.local.apache.scripts import TOOL_TIMEOUT_S
 from logctl.local.apache.temporary_controllers import TemporaryControllers
 from logctl.local.local_nodes import log_file_of
 from logctl.local.node_engines import APACHE_FOLDER
@@ -99,7 +100,7 @@ class ApacheNodes:
         and KeyboardInterrupt when a signal requested the end meanwhile."""
         begun = time.monotonic()
         with self._start_lock():
-            nodes = self.prepare(members)
+            nodes = self.prepare(members, timeout_s)
             try:
                 for member, node in nodes.items():
                     self._launch(member, node)
@@ -110,11 +111,13 @@ class ApacheNodes:
                 self._stop_started(stop_signal)
                 raise
 
-    def prepare(self, members: Sequence[ApacheMember]) -> dict[ApacheMember, ApacheNode]:
+    def prepare(
+        self, members: Sequence[ApacheMember], timeout_s: float | None = None
+    ) -> dict[ApacheMember, ApacheNode]:
         """Everything before the start: format new directories, and save the layout."""
         nodes = {member: self.layout.node(self.data, member) for member in members}
         self._refuse(nodes)
-        self._format(nodes)
+        self._format(nodes, timeout_s)
         self.layout.save(self.data)
         return nodes
 
@@ -150,14 +153,15 @@ class ApacheNodes:
             _refuse_other_directories(node.data, self.layout.cluster_id, member.node_id)
             node.refuse_taken_ports()
 
-    def _format(self, nodes: dict[ApacheMember, ApacheNode]) -> None:
+    def _format(self, nodes: dict[ApacheMember, ApacheNode], timeout_s: float | None) -> None:
         """Apache's tool formats one directory; those of the other nodes differ only in their ids."""
         new = [node for node in nodes.values() if not node.is_formatted]
         there = (self.layout.node(self.data, member).data for member in self.layout.members)
         made = next((log_dir for log_dir in there if (log_dir / "meta.properties").exists()), None)
         for node in new:
             if made is None:
-                node.format()
+                # A short timeout ends only the wait for the nodes, which then go on starting.
+                node.format(timeout_s=None if timeout_s is None else max(timeout_s, TOOL_TIMEOUT_S))
                 made = node.data
             else:
                 _format_from(made, node)

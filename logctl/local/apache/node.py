@@ -190,7 +190,7 @@ class ApacheNode:
     def is_formatted(self) -> bool:
         return (self.data / "meta.properties").exists()
 
-    def format(self, options: Sequence[str] = ()) -> None:
+    def format(self, options: Sequence[str] = (), timeout_s: float | None = None) -> None:
         """Prepare the data directory with the cluster id, unless it already belongs to a cluster. `options`: more
         arguments of kafka-storage; they may hold credentials, and are passed on stdin."""
         if self.is_formatted:
@@ -203,6 +203,7 @@ class ApacheNode:
         done = run_tool(
             "kafka.tools.StorageTool",
             *storage,
+            timeout_s=timeout_s,
             stdin=lines,
             version=self.version,
             kafka_home=self.kafka_home,

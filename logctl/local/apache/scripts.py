@@ -16,6 +16,7 @@ from logctl.local.jvm.jdk import java_command, java_environment, performance_fla
 from logctl.local.jvm.kafka_jars import VERSION, artifacts
 from logctl.security.secrets import Secret
 
+TOOL_TIMEOUT_S: Final = 60.0
 _SCRAM_ITERATIONS: Final = 4096
 
 
@@ -49,7 +50,7 @@ def scram_options(users: Mapping[str, Secret]) -> list[str]:
 def run_tool(
     main_class: str,
     *args: str,
-    timeout_s: float = 60.0,
+    timeout_s: float | None = TOOL_TIMEOUT_S,
     heap: str = "256m",
     stdin: str | None = None,
     extra_classpath: Sequence[Path] = (),
