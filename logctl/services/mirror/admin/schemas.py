@@ -32,6 +32,7 @@ from logctl.services.mirror.admin.schema_ids import (
 )
 from logctl.services.mirror.admin.schema_settings import ComparedSettings, SettingsComparison, write_settings
 from logctl.services.mirror.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
+from logctl.services.mirror.model.account_rules import topic_rule
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import DENIED_EXTRA, MirrorProblem
 from logctl.services.mirror.model.selection import is_prefixed_copy, is_requested
@@ -264,8 +265,11 @@ def _is_of_other_topic(definition: MirrorDefinition, topics: Collection[str], su
 
 def subject_rule(definition: MirrorDefinition, subject: str) -> str:
     """Return the operator's rule that excludes the subject; empty if there is none."""
-    patterns = [pattern for pattern in definition.excluded_subjects if matches(subject, (pattern,))]
-    return f"--exclude-subject {patterns[0]}" if patterns else ""
+    if patterns := [pattern for pattern in definition.excluded_subjects if matches(subject, (pattern,))]:
+        return f"--exclude-subject {patterns[0]}"
+    if definition.selects_subjects_by_topic and (topic := _topic_of(subject, ())):
+        return topic_rule(definition, topic) or ""
+    return ""
 
 
 def wanted_subjects(
@@ -296,9 +300,9 @@ def wanted_subjects(
         if not any(matches(name, (pattern,)) for name in stored)
     ]
     warnings += [
-        f"subject {name} is copied despite {rule}, because a copied schema refers to it"
+        f"subject {name} is copied despite {subject_rule(definition, name)}, because a copied schema refers to it"
         for name in subjects
-        if (rule := subject_rule(definition, name))
+        if matches(name, definition.excluded_subjects)
     ]
     return WantedSubjects(subjects, stored, present, warnings, unrelated)
 

@@ -91,6 +91,8 @@ class MirrorControl:
             return None
         with reading(self.name, "definition"):
             stored = decode(self.records["definition"])
+            if "excluded_subjects" not in stored:  # written by 0.4.0 or earlier
+                stored["selects_subjects_by_topic"] = stored.get("copies_schemas", False)
             lists = {field: tuple(value) for field, value in stored.items() if isinstance(value, list)}
             return from_fields(MirrorDefinition, stored | lists)
 

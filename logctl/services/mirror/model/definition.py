@@ -28,6 +28,8 @@ class MirrorDefinition(NamedTuple):
     reverses: str | None = None
     writes_mirror_maker_topics: bool = True
     excluded_subjects: tuple[str, ...] = ()
+    selects_subjects_by_topic: bool = False
+    """The subjects of unselected topics stay behind. A mirror that 0.4.0 started with --schemas keeps this scope."""
 
     def target_topic(self, source_topic: str) -> str:
         return f"{self.source_alias}.{source_topic}" if self.has_prefix else source_topic

@@ -109,6 +109,8 @@ def resolve_definition(
     definition = requested._replace(source_cluster_id=source_id)
     if (stored := control.definition) is not None:
         refuse_other_mirror(stored, definition)
+        if definition.copies_schemas:
+            definition = definition._replace(selects_subjects_by_topic=stored.selects_subjects_by_topic)
         if stored.reverses is not None:
             return definition._replace(reverses=stored.reverses)
     return definition._replace(reverses=find_reversed(source, target, deadline, definition))

@@ -15,7 +15,10 @@ from support.clusters.registry import RegistryClient, avro_record, running_regis
 from support.command_runner import CommandResult, run_command
 from support.fakes.scripted_http import scripted_http
 
+from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT
+from logctl.services.mirror.model.control import ControlWriter, read_control
+from logctl.services.mirror.model.control_json import encode
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.timeout(600)
@@ -131,3 +134,20 @@ def test_a_registry_without_the_import_mode_is_refused_before_copying(case: Sche
     with scripted_http(lambda request: responses[request.method]) as server:
         assert "--topic _schemas" in case.run("--once", "--target-registry", server.url, code=2).err
     assert not any(case.name in topic for topic in case.pair.target.topics())
+
+
+def test_a_mirror_that_0_4_started_keeps_other_topics_subjects_off_the_target(case: SchemaCase) -> None:
+    case.old.register(f"{case.name}-value", avro_record("a"))
+    case.run()
+    with open_session(ClusterTarget(case.pair.target.address), 60) as session:
+        stored = read_control(session.cluster, case.name, session.deadline).definition._asdict()
+        del stored["excluded_subjects"], stored["selects_subjects_by_topic"]
+        ControlWriter(session.cluster, case.name).write([("definition", encode(stored))], session.deadline)
+    case.old.register("salaries-value", avro_record("s", name="Salary"))
+    case.old.register("shop.Event", avro_record("e", name="Event"))
+    for _ in range(2):  # the first start stores the definition in today's form
+        case.run()
+        assert sorted(case.new.get("/subjects")) == ["shop.Event", f"{case.name}-value"]
+    logctl("mirror", "run", "--from", "old", "--to", "new", "--mirror", case.name, "--topic", case.name, "--once")
+    case.run()
+    assert "salaries-value" in case.new.get("/subjects")
