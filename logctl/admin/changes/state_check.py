@@ -203,12 +203,22 @@ def about(plan: Plan, step: Step) -> tuple[Resource, ...]:
     return step.about or tuple(change.resource for change in plan.changes)
 
 
+def _has_added_partitions(step: Step, snapshot: Snapshot) -> bool:
+    """Return whether the step adds partitions that exist. Unlike other steps, such a step fails when it is repeated."""
+    if step.action != "topic.add_partitions":
+        return False
+    topic = state_of(snapshot, Resource("topic", str(step.arguments.get("name"))))
+    return agrees(topic, {"partitions": step.arguments.get("total")})
+
+
 def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
     """Return what is left to do of the plan, of which the steps `done` are known to be done. Raises as `standings`."""
     known = frozenset(done)
     states = standings(plan, snapshot)
 
     def is_open(index: int) -> bool:
+        if _has_added_partitions(plan.steps[index], snapshot):
+            return False
         resources = about(plan, plan.steps[index])
         if any(states.get(resource) is ChangeState.OPEN for resource in resources):
             return True

@@ -167,3 +167,12 @@ def test_what_was_made_again_under_the_same_name_is_not_what_the_plan_made() -> 
 def test_another_cluster_is_refused() -> None:
     with pytest.raises(UsageError, match="plan 1ngc was made for cluster scripted, but the connected cluster is other"):
         UndoPlan(record(fake_resources.painting("a"), {0: "done"})).plan(seen(a=RED)._replace(cluster_id="other"))
+
+
+def test_partitions_that_were_added_before_a_crash_are_not_added_again() -> None:
+    before, after = {"partitions": 1, "configs": {"x": None}}, {"partitions": 2, "configs": {"x": "1"}}
+    steps = Step("topic.add_partitions", "grow", {"name": "orders", "total": 2}), Step("config.change", "set", {})
+    orders = Resource("topic", "orders")
+    plan = Plan("alter", (Change(orders, before, after),), steps)
+    assert remaining(plan, (), Snapshot(states={orders: before})).steps == (0, 1)
+    assert remaining(plan, (), Snapshot(states={orders: before | {"partitions": 2}})).steps == (1,)
