@@ -31,7 +31,7 @@ class ChangeState(Enum):
     EITHER = "as it was and as wanted"
     """The two states cannot be distinguished by observation: secrets, and acts that leave no trace."""
     BETWEEN = "partly as wanted"
-    """Each field is either as it was or as wanted."""
+    """Each field is either as it was or as wanted, or has a value that a step sets for a while."""
     MOVED = "neither"
     VANISHED = "deleted with its topic"
 
@@ -113,7 +113,17 @@ def standing_of(change: Change, seen: State, types: Types = MappingProxyType({})
         return ChangeState.DONE
     if as_before:
         return ChangeState.OPEN
-    return ChangeState.BETWEEN if _between(seen, change.before, change.after, types) else ChangeState.MOVED
+    is_between = _between(seen, change.before, change.after, types) or _is_triggered(change, seen, types)
+    return ChangeState.BETWEEN if is_between else ChangeState.MOVED
+
+
+def _is_triggered(change: Change, seen: State, types: Types) -> bool:
+    """Return whether the topic of a compaction differs from the plan only in a trigger's temporary settings."""
+    if change.resource.kind != "compaction" or change.before is None:
+        return False
+    from logctl.admin.topics.cleaner_settings import TEMPORARY
+
+    return agrees(seen, {"configs": {**change.before["configs"], **TEMPORARY}}, types)
 
 
 def _between(seen: State, before: State, after: State, types: Types) -> bool:

@@ -13,6 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, Remaining, remaining, standing_of
 from logctl.admin.changes.undo import UndoPlan
+from logctl.admin.topics.cleaner_settings import TEMPORARY
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.security.secrets import HIDDEN, Secret
 
@@ -176,3 +177,10 @@ def test_partitions_that_were_added_before_a_crash_are_not_added_again() -> None
     plan = Plan("alter", (Change(orders, before, after),), steps)
     assert remaining(plan, (), Snapshot(states={orders: before})).steps == (0, 1)
     assert remaining(plan, (), Snapshot(states={orders: before | {"partitions": 2}})).steps == (1,)
+
+
+def test_the_temporary_settings_of_a_killed_trigger_do_not_make_its_plan_stale() -> None:
+    own = {"configs": dict.fromkeys(TEMPORARY)}
+    change = Change(Resource("compaction", "prices"), own, own)
+    assert standing_of(change, {"configs": TEMPORARY}) is ChangeState.BETWEEN
+    assert standing_of(change, {"configs": TEMPORARY | {"segment.ms": "20000"}}) is ChangeState.MOVED
