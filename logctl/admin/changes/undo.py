@@ -198,6 +198,10 @@ def _reversed_change(change: Change, seen: State, record: JournalledPlan) -> Cha
         now["id"] = seen["id"]
     if BY_STEP in change.after:
         return Change(change.resource, now, {**(change.before or {}), BY_STEP: True})
+    if change.resource.kind == "group" and change.before and "offsets" in change.before:
+        # A reset does not list the partitions that had no offset. The undo deletes their offsets.
+        offsets = dict.fromkeys(change.after["offsets"]) | change.before["offsets"]
+        return Change(change.resource, now, {**change.before, "offsets": offsets})
     return Change(change.resource, now, change.before)
 
 
