@@ -6,7 +6,8 @@ The executor neither prints nor asks. It yields events, and calls a `Recorder` (
 so that a run that was killed at any point can be found, finished or undone by a later one.
 
 It reads the cluster again before the first step, and refuses with StalePlan when a `before` no longer holds. Work
-that the plan is to stop, and that has ended by itself, is no reason to refuse. For each step:
+that the plan is to stop, and that has ended by itself, is no reason to refuse. A plan with an irreversible step is
+refused whole if the cluster rejects one of its values. For each step:
 
 - A step that is about a resource which failed, or whose outcome is unknown, in an earlier step is not begun.
 - A failure does not hold up steps about other resources, unless they are disruptive: a disruptive plan stops at the
@@ -83,6 +84,8 @@ from logctl.common.errors import (
 _PROPAGATION_S: Final = 1.0
 """How long an accepted change may stay invisible before it is checked for parts that the cluster ignores."""
 
+_VALIDATED_BY_BROKERS: Final = ("topic.create", "topic.add_partitions", "config.change", "quota.change")
+
 HealthChecks = Callable[[Cluster, Sequence[str], Deadline], tuple[str, ...]]
 """(cluster, names of checks, deadline): runs the checks, and returns a message for each serious finding."""
 
@@ -136,7 +139,8 @@ def validate(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
             for resource, error in _validate_step(number, step, session).items():
                 if error is not None:
                     yield ItemFailed(resource, error)
-        changed.update(resources)
+        if step.action != "topic.add_partitions":  # a topic's settings are valid with any number of partitions
+            changed.update(resources)
 
 
 def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -> None:
@@ -179,6 +183,7 @@ def execute(
     now = now._replace(states={**now.states, **as_planned})
     if left is None:
         _refuse_stale(plan, now)
+        _refuse_invalid_values(plan, session)
         left = Remaining(tuple(range(len(plan.steps))))
     else:
         left = _still_left(plan, left, now)
@@ -201,6 +206,16 @@ def _refuse_stale(plan: Plan, now: Snapshot) -> None:
     moved = [(change, seen) for change, seen in moved if not agrees(seen, change.before, now.types)]
     if moved:
         raise stale(moved, now.types)
+
+
+def _refuse_invalid_values(plan: Plan, session: Session) -> None:
+    """Raise the cluster's refusal of a value if the plan, once partly done, could not be undone."""
+    if len(plan.steps) == 1 or all(step.undo for step in plan.steps):
+        return
+    with_values = tuple(number for number, step in enumerate(plan.steps) if step.action in _VALIDATED_BY_BROKERS)
+    for event in validate(plan, session, Remaining(with_values)):
+        if isinstance(event, ItemFailed):
+            raise event.error
 
 
 class _Run:

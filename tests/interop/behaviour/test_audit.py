@@ -56,3 +56,14 @@ def own_settings(reference: ReferenceClients, topic: str) -> dict[str, Any]:
     """What is set on the topic itself, as kafka-python reads it."""
     answer = reference.admin.describe_configs([ConfigResource("topic", topic)], config_filter="modified")
     return {name: told["value"] for name, told in answer["topic"][topic].items()}
+
+
+@ONE_NODE
+def test_a_wrong_value_stops_a_plan_before_its_irreversible_step(
+    logctl: Logctl, fresh: Fresh, reference: ReferenceClients
+) -> None:
+    name = fresh("kept")
+    logctl("topic", "create", name, "--partitions", "1")
+    for flag in "--dry-run", "-y":
+        logctl("topic", "alter", name, "--partitions", "2", "--config", "segment.bytes=5", flag, code=1)
+    assert len(reference.admin.describe_topics([name])[0]["partitions"]) == 1
