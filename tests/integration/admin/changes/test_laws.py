@@ -1,0 +1,140 @@
+"""The laws of changes, on three real nodes. `LOGCTL_CHANGE_SEEDS=7` or `=1-200` chooses the random runs."""
+
+import os
+from contextlib import closing
+from itertools import count
+
+import pytest
+from support.change_laws.cluster import reset, three_nodes
+from support.change_laws.commands import EXAMPLES, LEFT_OUT
+from support.change_laws.judge import BrokenLaw, Judge
+from support.change_laws.operator import Operator
+from support.change_laws.planted import PLANTED
+from support.change_laws.reader import StateReader
+from support.change_laws.runs import run_examples, run_random
+
+from logctl.admin.changes.registry import changes
+
+APACHE = pytest.param("apache", marks=[pytest.mark.java, pytest.mark.xdist_group("laws on apache")])
+OUTSIDE_THE_CLUSTER = ("backup", "connector", "schema", "tier restore", "node install", "node renew-certificates")
+"""The examples of these changes need other servers, machines or folders."""
+
+
+def pytest_generate_tests(metafunc):
+    """Tests run on logctl's nodes, or with `--engine apache` on Apache Kafka."""
+    if "engine" in metafunc.fixturenames:
+        engines = {"logctl": ["logctl"], "apache": [APACHE], "both": ["logctl", APACHE]}
+        default = "both" if metafunc.definition.get_closest_marker("on_both") else "logctl"
+        metafunc.parametrize("engine", engines[metafunc.config.getoption("--engine") or default], scope="module")
+
+
+def seeds():
+    first, _, last = os.environ.get("LOGCTL_CHANGE_SEEDS", "1-20").partition("-")
+    return range(int(first), int(last or first) + 1)
+
+
+@pytest.fixture(scope="module")
+def bootstrap(engine, tmp_path_factory):
+    with three_nodes(engine, tmp_path_factory.mktemp(engine)) as addresses:
+        yield addresses
+
+
+@pytest.fixture
+def new_judge(bootstrap, tmp_path, monkeypatch):
+    def at_first_state():
+        reset(reader, Operator(tmp_path / "setup", bootstrap))
+        return Judge(reader)
+
+    monkeypatch.chdir(tmp_path)
+    with closing(StateReader(bootstrap)) as reader:
+        yield at_first_state
+
+
+@pytest.fixture
+def judge(new_judge):
+    return new_judge()
+
+
+@pytest.fixture
+def operator(bootstrap, tmp_path):
+    return Operator(tmp_path / "ann", bootstrap)
+
+
+@pytest.mark.smoke
+def test_every_change_has_an_example_or_a_reason():
+    left_out = {name for names in LEFT_OUT.values() for name in names}
+    for change in changes():
+        has_example = any(f"{line} ".startswith(f"{change.name} ") for line in EXAMPLES)
+        has_reason = not left_out.isdisjoint((change.noun, change.name))
+        assert has_example != has_reason, f"list `{change.name}` once in tests/support/change_laws/commands.py"
+    assert left_out <= {name for change in changes() for name in (change.noun, change.name)}
+
+
+@pytest.mark.smoke
+def test_dry_runs_of_the_catalogue_only_read_or_validate(judge, operator, bootstrap):
+    on_this_cluster = {"node": 3, "listener": [f"CONTROLLER://{bootstrap.split(',')[2]}"]}
+    for change in changes():
+        if not change.name.startswith(OUTSIDE_THE_CLUSTER):
+            line = change.command_line({key: on_this_cluster.get(key, value) for key, value in change.example.items()})
+            operator.run(f"{line.removeprefix('logctl ')} --dry-run")
+            assert operator.writes == [], line
+
+
+@pytest.mark.smoke
+@pytest.mark.on_both
+def test_every_example(judge, operator):
+    run_examples(judge, operator, seed=0)
+
+
+@pytest.mark.on_both
+def test_an_interrupted_move_is_undone_or_resumed(judge, operator):
+    line = "reassign move orders:0 orders:1 --to 3,1 --batch 1 --throttle 1GiB"
+    plan = judge.preview(operator, line)
+    applied = judge.apply(operator, line, plan)
+    first_wave_sent = operator.writes.index("AlterPartitionReassignments") + 1
+    judge.undo(operator, applied)
+    judge.abandon(operator, line, first_wave_sent)
+    judge.apply(operator, line, judge.preview(operator, line), first_wave_sent)
+
+
+@pytest.mark.smoke
+@pytest.mark.on_both
+def test_one_random_run(judge, operator):
+    run_random(judge, [operator], seed=0)
+
+
+@pytest.mark.parametrize("seed", seeds(), ids="seed-{}".format)
+def test_random_changes(judge, operator, seed):
+    run_random(judge, [operator], seed)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "topic alter orders --partitions 3 --config retention.ms=7d",
+        "topic trim prices --before-offset 1",
+        "compact trigger prices",
+        "partition transfer-leader orders:1 --to 3",
+        "node drain 3",
+        "state apply state.yaml --delete",
+    ],
+)
+def test_a_crash_at_each_write(new_judge, operator, line):
+    for crash_after in count(1):
+        judge = new_judge()
+        if not judge.apply(operator, line, judge.preview(operator, line), crash_after).has_crashed:
+            break
+
+
+@pytest.mark.parametrize(("law", "plant"), PLANTED)
+def test_a_planted_fault_breaks_its_law(judge, operator, monkeypatch, law, plant):
+    def run():
+        line = "quota set --user alice producer_byte_rate=1MiB"
+        judge.preview(operator, "topic alter orders --partitions 3 --config segment.bytes=5")
+        judge.undo(operator, judge.apply(operator, line, judge.preview(operator, line)))
+        judge.apply(operator, line, judge.preview(operator, line), crash_after=2)
+
+    plant(monkeypatch)
+    with pytest.raises(BrokenLaw) as broken:
+        run()
+    assert broken.value.law is law

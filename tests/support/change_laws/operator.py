@@ -1,0 +1,72 @@
+"""Runs an operator's commands in the test's process, lists what they write, and lets them crash before any write."""
+
+import json
+import os
+import shlex
+from contextlib import contextmanager
+from unittest.mock import patch
+
+from support.command_runner import run_command
+
+from logctl.admin.changes.journal import Journal
+from logctl.client.link import Link
+from logctl.wire.api import API
+
+_READS = (
+    "ApiVersions", "ConsumerGroupDescribe", "Describe", "Fetch", "FindCoordinator", "List", "Metadata", "OffsetFetch",
+    "ShareGroupDescribe", "StreamsGroupDescribe",
+)  # fmt: skip
+
+
+class Crash(BaseException):
+    """Ends a command. Every later write fails too, so the command cleans up as little as after `kill -9`."""
+
+
+class Operator:
+    """An operator with a home, and so with a journal, of their own.
+
+    `writes`: the journal entries and changing requests of the last command. `plan_id`: the plan that it journalled.
+    """
+
+    def __init__(self, home, bootstrap):
+        self.name = home.name
+        self.writes = []
+        self.plan_id = None
+        self._environment = {
+            **{name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")},
+            **{f"XDG_{kind.upper()}_HOME": str(home / kind) for kind in ("config", "state", "data", "cache")},
+            "LOGCTL_BOOTSTRAP_SERVER": bootstrap,
+            "PASSWORD": "correct horse",
+        }
+
+    def run(self, line, crash_after=None, stdin=b""):
+        """Return the command's result. Raises Crash if the command has more than `crash_after` writes."""
+        self.writes, self.plan_id = [], None
+        # No client writes during a command, so a move need not sample the write rates for seconds.
+        with self._watching_writes(crash_after), patch("logctl.admin.moves.facts._SAMPLE_S", 0.001):
+            return run_command(*shlex.split(line), stdin=stdin, env=self._environment)
+
+    @contextmanager
+    def _watching_writes(self, crash_after):
+        send, append = Link._send, Journal._append
+
+        def count(write):
+            if len(self.writes) == crash_after:
+                raise Crash
+            self.writes.append(write)
+
+        def watched_send(link, call):
+            api = API[call.request.api_key].name
+            if not api.startswith(_READS) and not getattr(call.request, "validate_only", False):
+                count(api)
+            send(link, call)
+
+        def watched_append(journal, line):
+            entry = json.loads(line)
+            count(entry["event"])
+            if entry["event"] == "planned":
+                self.plan_id = entry["id"]
+            append(journal, line)
+
+        with patch.object(Link, "_send", watched_send), patch.object(Journal, "_append", watched_append):
+            yield

@@ -1,0 +1,47 @@
+"""A fault for each law, to show that the judge notices the fault."""
+
+from support.change_laws.judge import Law
+
+from logctl.admin import runner
+from logctl.admin.access import quotas
+from logctl.admin.changes import executor
+from logctl.admin.changes.state_check import Remaining
+from logctl.admin.changes.undo import UndoPlan
+
+_change_quota = quotas.ACTIONS["change"]
+
+
+def dry_run_sets_the_quota(monkeypatch):
+    monkeypatch.setitem(quotas.ACTIONS, "change", lambda session, step, dry: _change_quota(session, step, False))
+
+
+def refusal_comes_after_the_first_step(monkeypatch):
+    monkeypatch.setattr(executor, "_refuse_invalid_values", lambda plan, session: None)
+
+
+def another_limit_is_removed(monkeypatch):
+    def change(session, step, dry):
+        return _change_quota(session, step | {"limits": {"consumer_byte_rate": None} | step["limits"]}, dry)
+
+    monkeypatch.setitem(quotas.ACTIONS, "change", change)
+
+
+def undo_finds_nothing_to_do(monkeypatch):
+    monkeypatch.setattr(UndoPlan, "_resources_to_undo", lambda *_: set())
+
+
+def resume_skips_the_begun_step(monkeypatch):
+    def nothing_left(plan, done, snapshot):
+        return Remaining((), frozenset(change.resource for change in plan.changes))
+
+    for module in runner, executor:
+        monkeypatch.setattr(module, "remaining", nothing_left)
+
+
+PLANTED = (
+    (Law.DRY_RUN, dry_run_sets_the_quota),
+    (Law.REFUSAL, refusal_comes_after_the_first_step),
+    (Law.EFFECT, another_limit_is_removed),
+    (Law.UNDO, undo_finds_nothing_to_do),
+    (Law.RESUME, resume_skips_the_begun_step),
+)
