@@ -11,9 +11,7 @@ from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.changes.preview import SHELL_HINT, DrawTable, consequence_lines, history_text, lines_text
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.text import neutral
-from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
-from logctl.admin.playbooks.planning import CHANGES, REMOTE, TOLD, PlaybookPlan
-from logctl.admin.playbooks.run import (
+from logctl.admin.playbooks.events import (
     PlaybookBegun,
     PlaybookEvent,
     PlaybookProgress,
@@ -25,6 +23,8 @@ from logctl.admin.playbooks.run import (
     PlaybookWaits,
     PlaybookWarns,
 )
+from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
+from logctl.admin.playbooks.planning import CHANGES, REMOTE, TOLD, PlaybookPlan
 from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, read_runs
 from logctl.admin.remote.events import RemoteOutput
 from logctl.common.errors import LogctlError

@@ -17,14 +17,14 @@ refused when it is reached.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.cluster_lock import only_run_on
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.changes.events import Event, Remains, StepStarted
+from logctl.admin.changes.events import Remains, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal
@@ -36,6 +36,18 @@ from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import find as findings
+from logctl.admin.playbooks.events import (
+    Events,
+    PlaybookBegun,
+    PlaybookProgress,
+    PlaybookRetries,
+    PlaybookRollsBack,
+    PlaybookSees,
+    PlaybookStepChanged,
+    PlaybookTells,
+    PlaybookWaits,
+    PlaybookWarns,
+)
 from logctl.admin.playbooks.expressions import shown, shown_lines
 from logctl.admin.playbooks.group_lock import held_by_group, owner_name
 from logctl.admin.playbooks.model import (
@@ -90,80 +102,6 @@ from logctl.common.errors import (
 )
 
 _GATE_PATIENCE_S: Final = 300.0
-
-
-class PlaybookBegun(NamedTuple):
-    run_id: str
-
-
-class PlaybookStepChanged(NamedTuple):
-    """A step has begun or ended. `sentences`: what came of it. `is_unnamed`: the title is only the name of the
-    step's command."""
-
-    record: PlaybookStepRecord
-    sentences: tuple[str, ...] = ()
-    is_unnamed: bool = False
-
-
-class PlaybookProgress(NamedTuple):
-    """An event of the change that the step at hand carries out."""
-
-    key: str
-    event: Event
-
-
-class PlaybookWaits(NamedTuple):
-    """The step at hand waits for a condition."""
-
-    key: str
-    sentence: str
-    left_s: float
-
-
-class PlaybookSees(NamedTuple):
-    """The values that the current step waits for have changed."""
-
-    key: str
-    sentence: str
-
-
-class PlaybookTells(NamedTuple):
-    """Text for the operator."""
-
-    text: str
-
-
-class PlaybookRetries(NamedTuple):
-    """An attempt of the current step has failed, and another one follows."""
-
-    key: str
-    sentence: str
-
-
-class PlaybookWarns(NamedTuple):
-    """A warning about a step whose change the confirmed plan did not show, or that missed its aim."""
-
-    key: str
-    sentence: str
-
-
-class PlaybookRollsBack(NamedTuple):
-    """A step with `on_failure: rollback` has failed."""
-
-
-PlaybookEvent = (
-    PlaybookBegun
-    | PlaybookStepChanged
-    | PlaybookProgress
-    | PlaybookWaits
-    | PlaybookSees
-    | PlaybookTells
-    | PlaybookRetries
-    | PlaybookWarns
-    | PlaybookRollsBack
-    | RemoteOutput
-)
-Events = Generator[PlaybookEvent, None, Any]
 
 
 class PlaybookFront(NamedTuple):

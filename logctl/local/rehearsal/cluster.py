@@ -26,10 +26,11 @@ from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.nodes.nodes import list_nodes
 from logctl.admin.nodes.shared_settings import read_shared_settings
 from logctl.admin.nodes.start import start_node
+from logctl.admin.playbooks.events import Events, PlaybookStepChanged
 from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.remote_access import machines
-from logctl.admin.playbooks.run import Events, PlaybookFront, PlaybookRun, PlaybookStepChanged
+from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.playbooks.runs import BEGUN
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic

@@ -12,22 +12,21 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks import runs
 from logctl.admin.playbooks.consequences import with_consequences
-from logctl.admin.playbooks.model import Playbook, only_reads
-from logctl.admin.playbooks.planning import NOTHING, SKIPPED, TOLD, PlannedStep, PlaybookPlanner, refuse_other_context
-from logctl.admin.playbooks.remote_access import machines
-from logctl.admin.playbooks.run import (
+from logctl.admin.playbooks.events import (
     PlaybookEvent,
-    PlaybookFront,
     PlaybookProgress,
     PlaybookRetries,
     PlaybookRollsBack,
-    PlaybookRun,
     PlaybookSees,
     PlaybookStepChanged,
     PlaybookTells,
     PlaybookWaits,
     PlaybookWarns,
 )
+from logctl.admin.playbooks.model import Playbook, only_reads
+from logctl.admin.playbooks.planning import NOTHING, SKIPPED, TOLD, PlannedStep, PlaybookPlanner, refuse_other_context
+from logctl.admin.playbooks.remote_access import machines
+from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Confirmation, guard_decision
 from logctl.common.errors import OperationFailed

@@ -8,9 +8,10 @@ import os
 from support.fixtures.playbooks import PlaybookShell
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.playbooks.events import PlaybookRetries
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.reader import read_playbook
-from logctl.admin.playbooks.run import PlaybookFront, PlaybookRetries, PlaybookRun
+from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 
 
 def counting(shell: PlaybookShell, script: str, fields: str = "") -> str:
