@@ -63,12 +63,14 @@ class PlaybookPlan(BasePlan):
         confirm: str | None = None,
         override_rules: str | None = None,
         approve: bool | Callable[[str], bool] = False,
+        confirm_unplanned: Callable[[str], bool] | None = None,
         on_progress: OnProgress | None = None,
     ) -> PlaybookResult:
         """Run the steps in order, and record them in the journal.
 
-        `approve` is True to pass all approval steps, or a function that answers each step's question. The other
-        arguments are those of `Plan.apply`.
+        `approve` is True to pass all approval steps, or a function that answers each step's question.
+        `confirm_unplanned` answers the question about each destructive change that the plan did not show; without that
+        function, a warning names the change and the run continues. The other arguments are those of `Plan.apply`.
         """
         answer, messages = Confirmation(yes, confirm), Messages(on_progress)
         account, playbook = RunAccount(messages), self._planned.playbook
@@ -82,7 +84,8 @@ class PlaybookPlan(BasePlan):
             if self._record is not None and self._record.state == DONE and self._verb == "resume":
                 self._id = account.run_id = self._record.run_id
             else:
-                front = PlaybookFront(_approver(approve), f"logctl playbook {self._verb}", machines(session, playbook))
+                command = f"logctl playbook {self._verb}"
+                front = PlaybookFront(_approver(approve), command, machines(session, playbook), confirm_unplanned)
                 self._execute(PlaybookRun(session, playbook, self._values, front, self._record), account)
         return PlaybookResult(self._id, tuple(account.reports), tuple(messages.warnings), account.document())
 
@@ -94,7 +97,7 @@ class PlaybookPlan(BasePlan):
 
     def _execute(self, run: PlaybookRun, account: RunAccount) -> None:
         try:
-            with closing(run.back() if self._verb == "rollback" else run.events(self._plan)) as events:
+            with closing(run.back() if self._verb == "rollback" else run.events(self._planned)) as events:
                 for event in events:
                     account.add(event)
                     self._id = account.run_id

@@ -183,6 +183,7 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
 def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, approve: Approve = False) -> int:
     """Run a playbook: show its plan, ask for confirmation, and execute the steps in order.
 
+    A destructive change that the plan did not show needs another confirmation; with -y a warning names the change.
     After Ctrl-C, a crash or a failed step, continue with `logctl playbook resume`, or undo the completed steps with
     `logctl playbook rollback`.
 
@@ -392,7 +393,7 @@ def _carry_out(
     session.deadline.renew()
     account = PlaybookAccount(call.flags.form)
     going = PlaybookRun(session, playbook, values, _front(call, session, playbook, account, approve), record)
-    account.follow(going.events(whole))
+    account.follow(going.events(planned))
     return Exit.DONE
 
 
@@ -421,7 +422,8 @@ def _front(
 
     asking = session._replace(front_end=session.front_end._replace(ask=account.quiet(session.ask)))
     approval = account.quiet(approver(session.label, approve))
-    return PlaybookFront(approval, call.flags.command, machines(asking, playbook))
+    confirm_unplanned = None if _is_confirmed(call, session) else account.quiet(approver(session.label, always=False))
+    return PlaybookFront(approval, call.flags.command, machines(asking, playbook), confirm_unplanned)
 
 
 def _settled(call: CommonOptions, run_id: str | None, verb: str) -> PlaybookRecord:

@@ -137,6 +137,7 @@ class PlaybookRunItem(TypedDict):
     parameters: dict[str, Any]
     error: Annotated[str, "error message; empty if the playbook run did not fail"]
     steps: Annotated[list[str], "outcome of each step, such as '1 topic create: done'"]
+    unplanned: Annotated[list[str], "destructive changes that the run started and its plan did not show, by step"]
 
 
 RUNS: Final = Listing(
@@ -154,6 +155,7 @@ RUNS: Final = Listing(
         Column("STEPS", lambda run: "; ".join(run["steps"]) or None, wide=True, prose=True),
         plain("BOOTSTRAP", "bootstrap", wide=True),
         plain("CLUSTER", "cluster_id", wide=True),
+        Column("UNPLANNED", lambda run: "; ".join(run["unplanned"]) or None, wide=True, prose=True),
     ),
 )
 
@@ -171,6 +173,7 @@ def run_item(record: PlaybookRecord) -> PlaybookRunItem:
         "parameters": record.parameters,
         "error": record.error,
         "steps": [f"{one.key} {one.title}: {one.state}{_attempts(one)}" for one in record.steps.values()],
+        "unplanned": record.unplanned,
     }
 
 

@@ -9,6 +9,7 @@ risk. A wrong argument, host or expression is refused wherever it stands.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import accumulate
 from typing import Any, Final, NamedTuple
 
@@ -24,7 +25,7 @@ from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.admin.playbooks.expressions import FaultyExpression, shown
+from logctl.admin.playbooks.expressions import FaultyExpression, names_in, shown
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ITEM,
@@ -50,7 +51,7 @@ from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.runner import with_saved_deletions
-from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import matches
 
 CHANGES: Final = "changes"
@@ -67,7 +68,8 @@ OVER: Final = "done"
 
 
 class PlannedStep(NamedTuple):
-    """One step of the preview. `state`: one of the constants above. `sentences`: what it would do, or why not."""
+    """One step of the preview. `state`: one of the constants above. `sentences`: what it would do, or why not.
+    `command`: the step's change with its arguments evaluated, where these are known."""
 
     key: str
     title: str
@@ -75,6 +77,7 @@ class PlannedStep(NamedTuple):
     sentences: tuple[str, ...] = ()
     plan: Plan | None = None
     risk: Risk = Risk.SAFE
+    command: ChangeStep | None = None
 
 
 class PlaybookPlan(NamedTuple):
@@ -311,7 +314,8 @@ class PlaybookPlanner:
     def _change(
         self, step: PlaybookStep, kind: ChangeStep, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        operation = written_operation(kind.noun, kind.verb, variables.arguments(kind, self._session))
+        command = kind._replace(arguments=variables.arguments(kind, self._session))
+        operation = written_operation(*command)
         operation.check()
         behind = self._unforeseen
         try:
@@ -332,7 +336,7 @@ class PlaybookPlanner:
         self._projected = key
         if kind.noun == "node":
             self._unforeseen = key
-        planned = PlannedStep(key, title, CHANGES, tuple(one.sentence for one in plan.steps), plan, plan.risk)
+        planned = PlannedStep(key, title, CHANGES, tuple(one.sentence for one in plan.steps), plan, plan.risk, command)
         return _as_forecast(planned, plan) if behind else planned
 
     def _reasons_to_wait(
@@ -369,7 +373,14 @@ class PlaybookPlanner:
             return PlannedStep(key, title, TOLD)
         self._unforeseen = key
         state = CHECKED if only_reads((step,)) else LATER
-        return PlannedStep(key, title, state, reasons, risk=worst([step]))
+        return PlannedStep(key, title, state, reasons, risk=worst([step]), command=self._fixed_command(step, variables))
+
+    def _fixed_command(self, step: PlaybookStep, variables: PlaybookVariables) -> ChangeStep | None:
+        """Return the step's change if its arguments depend neither on facts nor on results that are still unknown."""
+        if isinstance(step.kind, ChangeStep) and names_in(step.kind.arguments) <= variables.values.keys():
+            with suppress(OperationFailed):  # the step's `when` may rule out the values that fail
+                return step.kind._replace(arguments=variables.arguments(step.kind, self._session))
+        return None
 
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:

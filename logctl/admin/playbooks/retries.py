@@ -17,9 +17,13 @@ from logctl.admin.playbooks.model import (
     restarts_nodes,
 )
 from logctl.admin.playbooks.remote_step import HostsFailed
-from logctl.common.errors import AccessDenied, Cancelled, LogctlError, StalePlan, UsageError
+from logctl.common.errors import AccessDenied, Cancelled, Declined, LogctlError, StalePlan, UsageError
 
 MOST_RETRIES: Final = 100
+
+
+class StepDeclined(Declined):
+    """The operator has declined a step's change, so the step is not tried again."""
 
 
 def read_retries(fields: Mapping[str, PlaybookField], kind: StepKind) -> tuple[int, float]:
@@ -65,4 +69,4 @@ def can_retry(error: LogctlError) -> bool:
     """Wrong input and missing rights stay as they are, and a stale plan needs the operator."""
     if isinstance(error, HostsFailed):
         return not error.is_final
-    return not isinstance(error, UsageError | AccessDenied | StalePlan | Cancelled)
+    return not isinstance(error, UsageError | AccessDenied | StalePlan | StepDeclined | Cancelled)

@@ -11,7 +11,7 @@ the step where it was: what is done is not repeated, and a change that was under
 the journal has as well. A step that failed is tried again.
 
 The operator has confirmed the plan as it was shown. A step whose plan turns out to cost more than anything shown is
-refused when it is reached.
+refused when it is reached. Further destructive work within that risk needs a new answer (`confirmed_work.py`).
 """
 
 from __future__ import annotations
@@ -35,7 +35,9 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.setting_values import with_units
 from logctl.admin.nodes.checks import find as findings
+from logctl.admin.playbooks.confirmed_work import ConfirmedWork
 from logctl.admin.playbooks.events import (
     Events,
     PlaybookBegun,
@@ -66,9 +68,10 @@ from logctl.admin.playbooks.model import (
     gate_of,
     skipped_value,
 )
+from logctl.admin.playbooks.planning import PlaybookPlan
 from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
 from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStepRun
-from logctl.admin.playbooks.retries import can_retry
+from logctl.admin.playbooks.retries import StepDeclined, can_retry
 from logctl.admin.playbooks.rollback import NO_UNDO, PlansToTakeBack, StepToTakeBack, steps_to_take_back
 from logctl.admin.playbooks.runs import (
     BEGUN,
@@ -87,7 +90,7 @@ from logctl.admin.playbooks.runs import (
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.remote.events import RemoteOutput
-from logctl.admin.runner import ChangeRun, Confirmation, Origin, plan_change
+from logctl.admin.runner import ChangeRun, Confirmation, Origin, check_rules, plan_change
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import (
@@ -106,11 +109,13 @@ _GATE_PATIENCE_S: Final = 300.0
 
 class PlaybookFront(NamedTuple):
     """What a run needs of its front end. `approve`: asks the operator, and returns the answer. `command`: its words,
-    for the journal. `nodes`: reaches other machines."""
+    for the journal. `nodes`: reaches other machines. `confirm_unplanned`: asks about destructive work that the plan
+    did not show; None in an unattended run, which names such work and continues."""
 
     approve: Callable[[str], bool] = lambda question: False
     command: str = ""
     nodes: NodeAccess | None = None
+    confirm_unplanned: Callable[[str], bool] | None = None
 
 
 class _TakeItBack(Exception):
@@ -137,6 +142,8 @@ class PlaybookRun:
         self._journal = Journal()
         self._writes = RunJournal(self._journal)
         self._risk = Risk.SAFE
+        self._confirmed: ConfirmedWork | None = None
+        """None during a rollback, whose `undo` steps no plan shows."""
         self._previewed: set[str] = set()
         self._consequences: tuple[Consequence, ...] | None = None
         self._failures: list[str] = []
@@ -150,10 +157,11 @@ class PlaybookRun:
         """Stop as soon as possible, from any thread."""
         self._session.deadline.cancel()
 
-    def events(self, confirmed: Plan) -> Events:
-        """Carry out what is left. `confirmed`: the whole plan that the operator has agreed to.
+    def events(self, planned: PlaybookPlan) -> Events:
+        """Carry out what is left. `planned`: the whole plan that the operator has agreed to.
 
         Raises what ended it, Cancelled after `cancel`, and PartialFailure when steps failed whose playbook goes on."""
+        confirmed, self._confirmed = planned.whole(), ConfirmedWork(planned.steps)
         self._risk, self._previewed = confirmed.risk, {step.sentence for step in confirmed.steps}
         self._consequences = confirmed.consequences
         with self._alone(confirmed.cluster_id, changes=bool(confirmed.steps)):
@@ -363,24 +371,44 @@ class PlaybookRun:
         if earlier and earlier[-1].state == DONE:
             return {"changed": True}
         run = taken_up(session, earlier[-1], self._front.command) if earlier else None
+        command = None
         if run is None:
-            arguments = variables.arguments(kind, session)
+            command = kind._replace(arguments=variables.arguments(kind, session))
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
-            run = plan_change(session, written_operation(kind.noun, kind.verb, arguments), origin)
+            run = plan_change(session, written_operation(*command), origin)
         if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
             run.assess(warnings_only=True)
             yield from (PlaybookWarns(key, sentence) for sentence in warning_sentences(run.plan))
         else:
             run.plan = run.plan._replace(consequences=self._consequences)
+        self._refuse_higher_risk(run.plan, key)
+        if command is not None:
+            yield from self._confirm_unplanned(command, run, key)
         return (yield from self._carry_out(run, key))
 
-    def _carry_out(self, run: ChangeRun, key: str) -> Events:
-        if run.plan.risk > self._risk:
+    def _refuse_higher_risk(self, plan: Plan, key: str) -> None:
+        if plan.risk > self._risk:
             raise StalePlan(
-                f"the cluster has changed: the risk of playbook step {key} is now {run.plan.risk.name.lower()}, "
+                f"the cluster has changed: the risk of playbook step {key} is now {plan.risk.name.lower()}, "
                 "higher than the plan showed, so the step was not started",
                 "run `logctl playbook resume` to review and confirm the remaining steps",
             )
+
+    def _confirm_unplanned(self, command: ChangeStep, run: ChangeRun, key: str) -> Events:
+        """Ask about destructive work that the plan did not show, or warn of that work. Raises Declined."""
+        if self._confirmed is None or not (sentences := self._confirmed.unplanned(command, run.plan)):
+            return
+        check_rules(run.session, run.plan)
+        ask, work = self._front.confirm_unplanned, with_units("; ".join(sentences))
+        if ask is None:
+            yield PlaybookWarns(key, f"the plan did not show this change: {work}")
+        elif not ask(f"The confirmed plan did not show this change of step {key}: {work}. Go ahead?"):
+            raise StepDeclined(f"playbook step {key} was not started, because this change was not confirmed: {work}")
+        run.session.deadline.renew()
+        self._confirmed.add(command, run.plan)
+        self._writes.unplanned(key, sentences)
+
+    def _carry_out(self, run: ChangeRun, key: str) -> Events:
         if not run.plan.steps and run.origin.resumes is None:
             self._notes[key] = run.plan.notes
             yield from (PlaybookWarns(key, event.consequence.sentence) for event in check_aims(run.plan, run.session))
@@ -471,7 +499,7 @@ class PlaybookRun:
     # -- rollback ------------------------------------------------------------------------------------------------------
 
     def _take_all_back(self) -> Events:
-        self._risk = max(Risk)
+        self._risk, self._confirmed = max(Risk), None
         plans = PlansToTakeBack(read_history(self._journal), self._writes.run_id)
         variables = PlaybookVariables(self._values)
         for one in list(steps_to_take_back(self._playbook.steps, self._whole_record(), variables)):

@@ -69,6 +69,7 @@ class PlaybookRecord:
         self.cluster_id: str | None = begun["cluster_id"]
         self.steps: dict[str, PlaybookStepRecord] = {}
         self.items: dict[str, list[Any]] = {}
+        self.unplanned: list[str] = []
         self.outcome: str | None = None
         self.error = ""
         self.running = False
@@ -97,6 +98,8 @@ class PlaybookRecord:
             self.steps[record.key] = record
         elif event == "items":
             self.items[entry["key"]] = entry["items"]
+        elif event == "unplanned":
+            self.unplanned += [f"{entry['key']} {sentence}" for sentence in entry["sentences"]]
         elif event in ("resumed", "rollback"):
             self.outcome, self.error, self.pid = None, "", entry["pid"]
             self.is_rollback = event == "rollback"
@@ -188,6 +191,9 @@ class RunJournal:
 
     def items(self, key: str, items: list[Any]) -> None:
         self._write("items", key=key, items=items)
+
+    def unplanned(self, key: str, sentences: list[str]) -> None:
+        self._write("unplanned", key=key, sentences=sentences)
 
     def step(self, record: PlaybookStepRecord) -> None:
         self._write("step", **record._replace(succeeded=None)._asdict())

@@ -292,7 +292,7 @@ def rehearse_steps(
     cluster.session.deadline.renew()
     front = PlaybookFront(lambda question: True, "rehearsal", cluster.machines)
     going = PlaybookRun(cluster.session, playbook, values, front)
-    return _with_faults(going.events(planned.whole()), cluster, list(faults))
+    return _with_faults(going.events(planned), cluster, list(faults))
 
 
 def _without_folders(steps: Sequence[PlaybookStep]) -> tuple[PlaybookStep, ...]:

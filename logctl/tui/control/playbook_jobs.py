@@ -56,7 +56,8 @@ class PlaybookJobRun(ChecklistRun):
         if planned.refusals:
             first = planned.refusals[0]
             raise OperationFailed(f"playbook step {first.key} would be refused: {'; '.join(first.sentences)}")
-        self.plan = with_consequences(planned, session).whole()
+        self._planned = with_consequences(planned, session)
+        self.plan = self._planned.whole()
         self.only_reads = only_reads(playbook.steps)
         unlisted = (TOLD, NOTHING) if self.only_reads else (TOLD,)
         self.checklist = Checklist(_entry(step) for step in planned.steps if step.state not in unlisted)
@@ -71,8 +72,8 @@ class PlaybookJobRun(ChecklistRun):
 
     def events(self, answer: Confirmation) -> Generator[Event | str, None, None]:
         """Carry it out. Raises as `PlaybookRun.events`."""
-        front = PlaybookFront(self.approve, self._command, self._nodes)
-        for event in PlaybookRun(self._session, self._playbook, self._values, front).events(self.plan):
+        front = PlaybookFront(self.approve, self._command, self._nodes, confirm_unplanned=self.approve)
+        for event in PlaybookRun(self._session, self._playbook, self._values, front).events(self._planned):
             yield self._noted(event)
         self.checklist.skip_pending()
 

@@ -91,3 +91,16 @@ def test_a_declined_approval_ends_the_checklist(node):
         dash.press("n")
         assert "○ make plums" in dash.wait_for("✗ ask first")
     assert "plums" not in run_command("topic", "list", "-b", node.address).out
+
+
+def test_a_deletion_that_the_plan_did_not_show_is_asked_about(node):
+    run_command("topic", "create", "figs-old", "-b", node.address)
+    with dashboard(node.address, "playbooks") as dash:
+        start(dash, "steps:\n  - {name: sweep, change: topic delete, with: {matching: 'figs-*'}}\n")
+        dash.wait_for("y go ahead")
+        run_command("topic", "create", "figs-new", "-b", node.address)
+        dash.press("y")
+        assert "figs-new" in dash.wait_for("n decline")
+        dash.press("n")
+        dash.wait_for("✗ sweep")
+    assert "figs-new" in run_command("topic", "list", "-b", node.address).out

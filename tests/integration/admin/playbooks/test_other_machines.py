@@ -150,7 +150,7 @@ def test_output_arrives_while_the_command_runs(
     seen = []
     with open_session(ClusterTarget(context="here"), 30) as session:
         run = PlaybookRun(session, playbook, {}, PlaybookFront(nodes=machines(session, playbook)))
-        for event in run.events(PlaybookPlanner(session).whole(playbook, {}).whole()):
+        for event in run.events(PlaybookPlanner(session).whole(playbook, {})):
             if isinstance(event, RemoteOutput):
                 seen.append(event[1:])
                 (reaching.home / event.text.strip()).touch()
@@ -286,9 +286,9 @@ def test_steps_as_root_ask_for_the_password_once(
     asked: list[str] = []
     front = FrontEnd(ask=lambda purpose: asked.append(purpose) or "open sesame")
     with open_session(ClusterTarget(context="here"), 30, front) as session:
-        whole = PlaybookPlanner(session).whole(playbook, {}).whole()
+        planned = PlaybookPlanner(session).whole(playbook, {})
         run = PlaybookRun(session, playbook, {}, PlaybookFront(nodes=machines(session, playbook)))
-        for _ in run.events(whole):
+        for _ in run.events(planned):
             pass
     assert (reaching.home / "arrived").read_text() == "hello1\n"
     assert len(asked) == 1

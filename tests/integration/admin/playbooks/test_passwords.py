@@ -64,8 +64,8 @@ def test_clients_go_from_the_old_password_to_the_new_one_without_an_error(
             old.close()
             return True
 
-        whole = PlaybookPlanner(session).whole(playbook, dict(values)).whole()
-        for _ in PlaybookRun(session, playbook, values, PlaybookFront(clients_change)).events(whole):
+        planned = PlaybookPlanner(session).whole(playbook, dict(values))
+        for _ in PlaybookRun(session, playbook, values, PlaybookFront(clients_change)).events(planned):
             pass
     [user] = shell.json("user", "list")["users"]
     assert [one["mechanism"] for one in user["credentials"]] == ["SCRAM-SHA-512"]

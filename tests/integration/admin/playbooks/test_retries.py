@@ -52,8 +52,8 @@ def test_a_change_that_is_refused_at_first_is_tried_again(shell: PlaybookShell, 
     step = f"{{change: topic add-partitions, with: {{topic: {name}, total: 2}}, retries: 1, retry_delay: 1ms}}"
     playbook = read_playbook(f"{{name: a, description: b, steps: [{step}]}}", os.devnull)
     with open_session(ClusterTarget(shell.address), 30) as session:
-        whole = PlaybookPlanner(session).whole(playbook, {}).whole()
-        for event in PlaybookRun(session, playbook, {}, PlaybookFront()).events(whole):
+        planned = PlaybookPlanner(session).whole(playbook, {})
+        for event in PlaybookRun(session, playbook, {}, PlaybookFront()).events(planned):
             if isinstance(event, PlaybookRetries):
                 shell("topic", "create", name)
     assert shell.topic(name)["partitions"] == 2

@@ -1,0 +1,74 @@
+"""Compares the changes of a running playbook with the plan that the operator has confirmed.
+
+A run plans each change again, so a loop, a pattern or a condition can select more than the plan showed. Figures differ
+too while clients work: a trim finds more records, a group has other offsets. A step is therefore confirmed if the plan
+had that very step, or the same command with the same action on the same resources. A command that could not be planned
+in advance is confirmed for the resources that its arguments name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from logctl.admin.changes.operation import Plan, Step
+from logctl.admin.changes.risk import Risk
+from logctl.admin.playbooks.expressions import shown
+from logctl.admin.playbooks.model import ChangeStep
+from logctl.admin.playbooks.planning import PlannedStep
+from logctl.admin.rules.affected import affected_by_step
+
+_HARMFUL_DISRUPTIONS: Final = ("group.set_offsets", "acl.revoke", "topic.add_partitions", "user.set")
+"""Actions that delete no data, but make clients skip records, lose the order of keys, or lose access."""
+
+
+class ConfirmedWork:
+    """The steps that a run may take without a further confirmation. A `command` has its arguments evaluated."""
+
+    def __init__(self, planned: Iterable[PlannedStep]) -> None:
+        self._steps: set[str] = set()
+        self._resources: dict[tuple[str, str], set[str]] = {}
+        """The names of the confirmed resources, by command and action."""
+        self._deferred_commands: set[str] = set()
+        for step in planned:
+            if step.command is not None and step.plan is not None:
+                self.add(step.command, step.plan)
+            elif step.command is not None:
+                self._deferred_commands.add(shown(step.command))
+
+    def add(self, command: ChangeStep, plan: Plan) -> None:
+        """Count the plan of a command as confirmed."""
+        command_text = shown(command)
+        for step in filter(_is_harmful, plan.steps):
+            self._steps.add(_identity(step))
+            self._resources.setdefault((command_text, step.action), set()).update(_resource_names(step))
+
+    def unplanned(self, command: ChangeStep, plan: Plan) -> list[str]:
+        """Return the sentences of the plan's harmful steps that were not confirmed."""
+        command_text = shown(command)
+        named = _argument_names(command) if command_text in self._deferred_commands else None
+        sentences = []
+        for step in filter(_is_harmful, plan.steps):
+            confirmed = self._resources.get((command_text, step.action), named)
+            if _identity(step) not in self._steps and (confirmed is None or _resource_names(step) - confirmed):
+                sentences.append(step.sentence)
+        return sentences
+
+
+def _is_harmful(step: Step) -> bool:
+    return step.risk is Risk.DESTRUCTIVE or (step.risk is Risk.DISRUPTIVE and step.action in _HARMFUL_DISRUPTIONS)
+
+
+def _identity(step: Step) -> str:
+    return shown([step.action, step.arguments])
+
+
+def _resource_names(step: Step) -> set[str]:
+    return set(step.trimmed_topics) or {resource.name for resource in step.about or affected_by_step(step)}
+
+
+def _argument_names(command: ChangeStep) -> set[str]:
+    """Return the command's values as text; of `orders:0` also the topic."""
+    lists = (value if isinstance(value, list) else [value] for value in command.arguments.values())
+    texts = {shown(entry) for entries in lists for entry in entries}
+    return texts | {text.partition(":")[0] for text in texts}
