@@ -108,7 +108,7 @@ def _print_export(exported: Exported, form: Format) -> None:
 
 
 @cluster_command
-@with_arguments_of("state", "apply", ("files", "delete", "parameters", "throttle", "allow"))
+@with_arguments_of("state", "apply", ("files", "delete", "parameters", "throttle", "allow", "set_passwords"))
 def plan_command(
     session: Session,
     declared: Arguments,
@@ -125,7 +125,7 @@ def plan_command(
 
     \b
     Example:
-      logctl state plan orders.yaml --exit-code
+      logctl state plan orders.yaml --delete --exit-code
     """
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags

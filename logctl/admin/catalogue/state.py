@@ -39,6 +39,9 @@ def apply(
     ] = None,
     throttle: ThrottleOrDefault = None,
     allow: Allow = (),
+    set_passwords: Annotated[
+        bool, Argument("Also set the declared passwords of existing users, which cannot be compared.")
+    ] = False,
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -49,4 +52,6 @@ def apply(
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.state.imports import ApplyFiles
 
-    return ApplyFiles(files, delete, parameters or {}, pace_or_default(throttle, None, PER_BROKER, allow))
+    return ApplyFiles(
+        files, delete, parameters or {}, pace_or_default(throttle, None, PER_BROKER, allow), set_passwords
+    )

@@ -57,12 +57,13 @@ _FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", *KINDS, *SECTIONS)))
 
 
 class DeclaredUser(NamedTuple):
-    """A user that shall exist. `password`: where it is found when the user has to be created."""
+    """A user that shall exist. `password`: where it is found when it has to be set. With `iterations` None, an
+    existing credential keeps its count."""
 
     name: str
     mechanisms: tuple[str, ...] = ()
     password: str | None = None
-    iterations: int = users.DEFAULT_ITERATIONS
+    iterations: int | None = None
 
     def __str__(self) -> str:
         return self.name
@@ -304,6 +305,8 @@ def _refuse_conflicts(declared: Declared) -> None:
     first: dict[tuple[str, str], Item] = {}
     owners = {owner.name: owner for owner in declared.owners}
     for item in declared.items:
+        if isinstance(item.wanted, DeclaredTopic) and item.wanted.is_skipped:
+            continue
         before = first.setdefault((item.kind, str(item.wanted)), item)
         if before is not item:
             twice = f"declared twice; first in {before.where}"
@@ -431,7 +434,7 @@ def _users(value: Value) -> list[DeclaredUser]:
         raise fields["mechanisms"].wrong("the list is empty", "name a mechanism, or remove the field")
     iterations = fields["iterations"].whole(1) if "iterations" in fields else users.DEFAULT_ITERATIONS
     password = fields["password"].text() if "password" in fields else None
-    user = DeclaredUser(fields["name"].text(), mechanisms, password, iterations)
+    user = DeclaredUser(fields["name"].text(), mechanisms, password, iterations if "iterations" in fields else None)
     for mechanism in mechanisms or MECHANISMS:
         _checked(value, users.CreateUser(user.name, users.Credential(password or "env:ANY", mechanism, iterations)))
     return [user]

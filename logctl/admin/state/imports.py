@@ -12,7 +12,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import load
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
-from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
+from logctl.admin.state.plan import ApplyState, ServiceOperations, empty_kind_plan
 from logctl.admin.state.replication import factor_changes, leftover_throttle_warnings
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
@@ -63,6 +63,7 @@ class ApplyFiles(NamedTuple):
     delete: bool
     parameters: Mapping[str, str]
     move_limits: MoveLimits
+    set_passwords: bool = False
     needs_passwords: bool = True
 
     def check(self) -> None:
@@ -77,10 +78,10 @@ class ApplyFiles(NamedTuple):
         if moves is None:  # a move removes the throttles that earlier moves have left
             declared = declared._replace(warnings=(*declared.warnings, *leftover_throttle_warnings(session, declared)))
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
-        state = state._replace(moves=moves)
+        state = state._replace(moves=moves, set_passwords=self.set_passwords)
         used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
-            operations = ServiceOperations([], [], KindPlan([], [], [], [], []))
+            operations = ServiceOperations([], [], empty_kind_plan())
             session.deadline.renew()  # stdin may have taken long
             for add in map(load, dict.fromkeys(used)):
                 add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)

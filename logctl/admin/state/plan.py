@@ -41,17 +41,18 @@ from logctl.common.errors import OperationFailed
 
 
 class KindPlan(NamedTuple):
-    """What one kind asks for."""
+    """What one kind asks for. `unverified`: warnings about declarations that are neither known to hold nor applied."""
 
     given: list[Plan]
     taken: list[Plan]
     undeclared: list[str]
     refused: list[str]
     warnings: list[str]
+    unverified: list[str]
 
 
-def _part() -> KindPlan:
-    return KindPlan([], [], [], [], [])
+def empty_kind_plan() -> KindPlan:
+    return KindPlan([], [], [], [], [], [])
 
 
 class ServiceOperations(NamedTuple):
@@ -78,6 +79,7 @@ class ApplyState(NamedTuple):
 
     `has_password` (user, place) raises UsageError when the password of a user to be created cannot be read: better
     before the first step than in the middle. `service_topics` are in a scope only by their exact names.
+    `set_passwords`: existing users get their declared passwords too.
     """
 
     declared: Declared
@@ -86,6 +88,7 @@ class ApplyState(NamedTuple):
     services: ServiceOperations | None = None
     service_topics: Mapping[str, ServiceTopic] = {}
     moves: FactorChanges | None = None
+    set_passwords: bool = False
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -113,7 +116,7 @@ class ApplyState(NamedTuple):
         of_services = [] if self.services is None else [self.services.part(snapshot)]
         declared, snapshot = self.declared, snapshot._replace(failures={})
         parts = [
-            _users(declared, snapshot),
+            _users(declared, snapshot, self.set_passwords),
             _topics(declared, snapshot, self.service_topics, self.moves.factors if self.moves else ()),
             _acls(declared, snapshot),
             _quotas(declared, snapshot),
@@ -138,16 +141,18 @@ class ApplyState(NamedTuple):
 
     def _whole(self, plans: list[Plan], parts: list[KindPlan], snapshot: Snapshot) -> Plan:
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
+        unverified = [sentence for part in parts for sentence in part.unverified]
         steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
         return Plan(
             "make the cluster match the resources declared in the state files of "
             + " and ".join(f"owner {owner.name}" for owner in self.declared.owners),
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
-            () if steps else ("the cluster already matches the state files",),
+            () if steps else (_unchanged_note(undeclared, unverified),),
             (
                 *self.declared.warnings,
                 *(warning for part in parts for warning in part.warnings),
+                *unverified,
                 *dict.fromkeys(warning for plan in plans for warning in plan.warnings),
                 *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
             ),
@@ -155,6 +160,16 @@ class ApplyState(NamedTuple):
             merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
             tuple(line for plan in plans for line in plan.summary),
         )
+
+
+def _unchanged_note(undeclared: Sequence[str], unverified: Sequence[str]) -> str:
+    """Return the note of a plan without steps, which claims a match only if nothing was left out."""
+    remarks = []
+    if undeclared:
+        remarks.append(f"the cluster has {counted(len(undeclared), 'undeclared item')}, which only --delete removes")
+    if unverified:
+        remarks.append("the declarations hold, except for those that logctl could not compare or apply")
+    return "; ".join(remarks) or "the cluster already matches the state files"
 
 
 def _refuse(sentences: list[str]) -> None:
@@ -211,7 +226,7 @@ def _declared_topics(declared: Declared) -> list[_TopicItem]:
 def _topics(
     declared: Declared, snapshot: Snapshot, service_topics: Mapping[str, ServiceTopic], moved: Collection[str]
 ) -> KindPlan:
-    part = _part()
+    part = empty_kind_plan()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
     unverified: list[str] = []
     for declaration, where in _declared_topics(declared):
@@ -229,7 +244,7 @@ def _topics(
                 unverified.append(topic.name)
             _compare_topic(part, wanted, topic, snapshot)
     if unverified:
-        part.warnings.append(
+        part.unverified.append(
             f"the declared replication factor of {listed(unverified)} is neither checked nor applied: "
             "this cluster does not report replicas"
         )
@@ -388,7 +403,7 @@ def _declared_rules(declared: Declared) -> list[Rule]:
 
 
 def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
-    part = _part()
+    part = empty_kind_plan()
     wanted = _declared_rules(declared)
     if wanted:
         part.given.append(grant := acls.Grant(tuple(wanted)).plan(snapshot))
@@ -408,7 +423,7 @@ def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
 
 
 def _quotas(declared: Declared, snapshot: Snapshot) -> KindPlan:
-    part, seen = _part(), quotas.quotas_seen(snapshot)
+    part, seen = empty_kind_plan(), quotas.quotas_seen(snapshot)
     part.warnings.extend(declared.scope_warnings("quotas", map(str, seen)))
     wanted = {item.wanted.subject: item.wanted for item in declared.items if isinstance(item.wanted, DeclaredQuota)}
     for subject, quota in wanted.items():
@@ -433,12 +448,13 @@ def _unlimited(
 # -- users -------------------------------------------------------------------------------------------------------------
 
 
-def _users(declared: Declared, snapshot: Snapshot) -> KindPlan:
-    part, seen = _part(), users.users_seen(snapshot)
+def _users(declared: Declared, snapshot: Snapshot, set_passwords: bool) -> KindPlan:
+    part, seen = empty_kind_plan(), users.users_seen(snapshot)
     part.warnings.extend(declared.scope_warnings("users", seen))
     wanted = {item.wanted.name: item for item in declared.items if isinstance(item.wanted, DeclaredUser)}
     for name, item in wanted.items():
         _compare_user(part, item, seen.get(name), snapshot)
+    _compare_credentials(part, declared, snapshot, set_passwords)
     for name in seen:
         if name not in wanted and is_undeclared(declared, part, "users", name, f"user {name}"):
             part.taken.append(users.DeleteUser(name).plan(snapshot))
@@ -463,7 +479,11 @@ def _compare_user(part: KindPlan, item: Item, user: User | None, snapshot: Snaps
         part.given.extend(_logins(wanted, missing, user, snapshot))
     extra = [one for one in have if wanted.mechanisms and one not in wanted.mechanisms]
     if extra:
-        after = {wanted.name: {"mechanisms": {**have, **dict.fromkeys(missing, wanted.iterations)}}}
+        after = {
+            wanted.name: {
+                "mechanisms": {**have, **dict.fromkeys(missing, wanted.iterations or users.DEFAULT_ITERATIONS)}
+            }
+        }
         then = snapshot._replace(states={**snapshot.states, users.EVERY: {"users": after}})
         part.undeclared.extend(f"{one} of user {wanted.name}" for one in extra)
         part.taken.append(users.DeleteUser(wanted.name, tuple(extra)).plan(then))
@@ -473,11 +493,39 @@ def _logins(wanted: DeclaredUser, missing: list[str], user: User | None, snapsho
     """The first password creates the user; each further one is added to it."""
     now = {} if user is None else dict(user.mechanisms)
     for mechanism in missing:
-        credential = users.Credential(wanted.password or "", mechanism, wanted.iterations)
+        credential = users.Credential(wanted.password or "", mechanism, wanted.iterations or users.DEFAULT_ITERATIONS)
         if not now:
             yield users.CreateUser(wanted.name, credential).plan(snapshot)
         else:
             seen = {wanted.name: {"mechanisms": now}}
             states = {**snapshot.states, users.EVERY: {"users": seen}}
             yield users.AlterUser(wanted.name, credential).plan(snapshot._replace(states=states))
-        now[mechanism] = wanted.iterations
+        now[mechanism] = credential.iterations
+
+
+def _compare_credentials(part: KindPlan, declared: Declared, snapshot: Snapshot, set_passwords: bool) -> None:
+    """Plan the replacement of existing credentials. A cluster reports their iterations, but not their passwords."""
+    seen, uncompared = users.users_seen(snapshot), []
+    for _, wanted, _, where in declared.items:
+        if not isinstance(wanted, DeclaredUser) or wanted.name not in seen:
+            continue
+        stored = seen[wanted.name].mechanisms
+        managed = {name: count for name, count in stored.items() if name in (wanted.mechanisms or stored)}
+        has_drifted = any(wanted.iterations not in (None, count) for count in managed.values())
+        if wanted.password is None:
+            if has_drifted or set_passwords:
+                what = f"{wanted.iterations} iterations" if has_drifted else "a new password"
+                part.unverified.append(f"{where}: user {wanted.name} cannot get {what} without `password: env:NAME`")
+        elif has_drifted or set_passwords:
+            warning = f"clients of user {wanted.name} fail at their next login unless they use the declared password"
+            for mechanism, count in managed.items():
+                credential = users.Credential(wanted.password, mechanism, wanted.iterations or count)
+                plan = users.AlterUser(wanted.name, credential).plan(snapshot)
+                part.given.append(plan._replace(warnings=(warning,)))
+        elif managed:
+            uncompared.append(wanted.name)
+    if uncompared:
+        part.unverified.append(
+            f"a cluster does not reveal passwords, so those declared for {listed(uncompared)} were not compared; "
+            "to apply a changed password, add --set-passwords or run `logctl user alter`"
+        )

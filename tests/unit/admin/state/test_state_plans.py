@@ -197,6 +197,7 @@ def test_undeclared_access_is_reported_by_kind() -> None:
     plan = state(ACCESS).plan(strange_world())
     assert not plan.steps
     assert [warning.split(";")[0] for warning in plan.warnings] == [
+        "a cluster does not reveal passwords, so those declared for a-app were not compared",
         "SCRAM-SHA-512 of user a-app is not declared in the state files",
         "user a-old, which is in the scope of owner a (`scope.users`), is not declared in the state files",
         "ACL allow User:a-app write on topic a-1, which is in the scope of owner a (`scope.acls`), "
@@ -278,3 +279,39 @@ def test_shorter_retention_and_more_partitions_need_confirmation() -> None:
     assert plan.warnings == ("a lower retention.ms permanently deletes records of topic a-1 beyond the new limit",)
     more = state("owner: a\ntopics: [{name: a-1, partitions: 3}]\n")
     assert more.plan(seen(topic("a-1", 2))).risk is Risk.DISRUPTIVE
+
+
+@pytest.mark.parametrize(
+    ("fields", "set_passwords", "iterations"),
+    [
+        ("password: 'env:X'", False, []),
+        ("password: 'env:X', iterations: 4096", False, []),
+        ("iterations: 8192", False, []),
+        ("password: 'env:X'", True, [4096, 4096]),
+        ("password: 'env:X', iterations: 8192, mechanisms: [SCRAM-SHA-512]", False, [8192]),
+    ],
+)
+def test_an_existing_credential_is_set_or_reported(fields, set_passwords, iterations) -> None:
+    declared = state(f"owner: a\nusers: [{{name: x, {fields}}}]")._replace(set_passwords=set_passwords)
+    plan = declared.plan(seen(logins={"x": ["SCRAM-SHA-256", "SCRAM-SHA-512"]}))
+    assert [step.arguments["iterations"] for step in plan.steps] == iterations
+    assert plan.warnings
+    assert "matches" not in "".join(plan.notes)
+
+
+def test_an_undeclared_setting_is_no_match() -> None:
+    plan = state("owner: a\ntopics: [{name: a, configs: {}}]").plan(seen(topic("a", configs={"segment.ms": "9"})))
+    assert plan.notes == ("the cluster has 1 undeclared item, which only --delete removes",)
+
+
+@pytest.mark.parametrize("other", ["topics: [{name: a}]", "scope: {topics: ['*']}"])
+def test_an_unmanaged_topic_conflicts_with_nothing_and_is_kept(other) -> None:
+    text = f"""
+        apiVersion: kafka.strimzi.io/v1beta2
+        kind: KafkaTopic
+        metadata: {{name: a, annotations: {{strimzi.io/managed: "false"}}}}
+        ---
+        owner: a
+        {other}
+    """
+    assert not state(text, delete=True).plan(seen(topic("a"))).steps
