@@ -21,7 +21,7 @@ MANUAL: Final = "see docs/reference/playbooks.md, or run `logctl playbook show N
 _LARGEST: Final = 1_000_000
 _DEEPEST: Final = 40
 _WHOLE: Final = re.compile(r"[-+]?(0|[1-9][0-9]{0,17})")
-_NUMBER: Final = re.compile(r"[-+]?[0-9]+\.[0-9]+([eE][-+]?[0-9]+)?")
+_NUMBER: Final = re.compile(r"[-+]?[0-9]+\.[0-9]+(?P<exponent>[eE][-+]?[0-9]+)?")
 _WORDS: Final = {"true": True, "false": False, "null": None, "~": None, "": None}
 
 
@@ -122,12 +122,13 @@ class PlaybookField:
         with self.locating_errors():
             return parse_duration_s(text)
 
-    def value(self) -> Any:
-        """Text, number, truth, null, or lists and tables of these."""
+    def value(self, *, keeps_digits: bool = False) -> Any:
+        """Return text, a number, a boolean, null, or lists and tables of these. With `keeps_digits`, a decimal that
+        would print differently as a number, such as the version 1.10, stays text."""
         if self.node.kind == "mapping":
-            return {name: field.value() for name, field in self.table().items()}
+            return {name: field.value(keeps_digits=keeps_digits) for name, field in self.table().items()}
         if self.node.kind == "sequence":
-            return [field.value() for field in self.each()]
+            return [field.value(keeps_digits=keeps_digits) for field in self.each()]
         text = self.node.value
         if self.node.is_text:
             return text
@@ -135,7 +136,9 @@ class PlaybookField:
             return _WORDS[text.lower()]
         if _WHOLE.fullmatch(text):
             return int(text)
-        return float(text) if _NUMBER.fullmatch(text) else text
+        if not (number := _NUMBER.fullmatch(text)):
+            return text
+        return text if keeps_digits and not number["exponent"] and str(float(text)) != text else float(text)
 
     @property
     def _shown(self) -> str:

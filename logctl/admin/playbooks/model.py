@@ -27,7 +27,7 @@ SECRET: Final = "secret"
 
 class PlaybookParameter(NamedTuple):
     """What an operator may say. `type`: one of `parameters.TYPES`. Without a `default` it must be given. `check`: a
-    condition on `value`, and on the parameters above it."""
+    condition on `value`, and on the parameters above it. `items`: the type of a list's entries."""
 
     name: str
     type: str
@@ -36,6 +36,7 @@ class PlaybookParameter(NamedTuple):
     required: bool = True
     choices: tuple[Any, ...] = ()
     check: Expression | None = None
+    items: str = "text"
 
 
 class ChangeStep(NamedTuple):

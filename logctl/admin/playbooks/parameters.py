@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
@@ -35,6 +36,8 @@ def _topic(given: Any) -> str:
 
 
 def _list(given: Any) -> list[str]:
+    if isinstance(given, str) and re.match(r'\[\s*"', given):
+        given = json.loads(given)
     if isinstance(given, list | tuple):
         return [_text(one) for one in given]
     return [one.strip() for one in _text(given).split(",") if one.strip()]
@@ -59,13 +62,14 @@ TYPES: Final[Mapping[str, ValueType]] = {
     "number": VALUE_TYPES[float],
     "boolean": VALUE_TYPES[bool],
     "duration": ValueType(_duration, "a duration such as 90s, 10m (minutes), 2h or 180d"),
-    "list": ValueType(_list, "a list: a,b,c"),
+    "list": ValueType(_list, 'a list: a,b,c or ["a,b", "c"]'),
     "topic": ValueType(_topic, "a valid topic name"),
     "group": ValueType(_text, "a valid group name"),
     "broker": ValueType(VALUE_TYPES[int].convert, "a numeric broker id"),
     SECRET: ValueType(_secret, "a text", hidden=True),
 }
 """The types that a parameter can have."""
+ITEM_TYPES: Final = tuple(name for name in TYPES if name not in ("list", SECRET))
 FORM_TYPES: Final[Mapping[str, type]] = {
     "integer": int, "broker": int, "number": float, "boolean": bool, SECRET: Secret,
 }  # fmt: skip
@@ -74,10 +78,13 @@ FORM_TYPES: Final[Mapping[str, type]] = {
 
 def converted(parameter: PlaybookParameter, given: Any, noun: str = "playbook") -> Any:
     """The value in the parameter's type. Raises UsageError."""
-    value = TYPES[parameter.type].read(f"{noun} parameter {parameter.name}", given, parameter.description)
+    label = f"{noun} parameter {parameter.name}"
+    value = TYPES[parameter.type].read(label, given, parameter.description)
+    if isinstance(value, list):
+        value = [TYPES[parameter.items].read(label, entry, parameter.description) for entry in value]
     if parameter.choices and value not in parameter.choices:
         choices = ", ".join(map(str, parameter.choices))
-        raise UsageError(f"{noun} parameter {parameter.name}: {value!r} is not one of {choices}")
+        raise UsageError(f"{label}: {value!r} is not one of {choices}")
     return value
 
 

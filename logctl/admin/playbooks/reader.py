@@ -53,7 +53,7 @@ from logctl.admin.playbooks.model import (
     StepKind,
     TellStep,
 )
-from logctl.admin.playbooks.parameters import TYPES, converted
+from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.playbooks.secret_values import SECRET_PLACES
 from logctl.admin.plugins import load
@@ -66,7 +66,7 @@ _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
 _FOREIGN_TEMPLATE: Final = re.compile(r"\{\{\s*([A-Za-z_][\w.]*)\s*(?:\|[^{}]*)?\}\}")
 _FIELDS: Final = ("name", "description", "parameters", "contexts", "steps")
-_OF_PARAMETER: Final = ("type", "description", "default", "choices", "check")
+_OF_PARAMETER: Final = ("type", "items", "description", "default", "choices", "check")
 _RESERVED: Final = FACTS.keys() - UNRESERVED
 COMMON_FIELDS: Final = ("name", "when", "register", "on_failure", "undo", "gate", "retries", "retry_delay")
 
@@ -323,6 +323,10 @@ def read_parameter(
     kind = fields["type"].one_of(tuple(TYPES))
     scope = _Scope(frozenset({*before, "value"}), {})
     parameter = PlaybookParameter(name, kind, fields["description"].text(), required="default" not in fields)
+    if "items" in fields:
+        if kind != "list":
+            fields["items"].refuse("only a parameter of type `list` can have `items`")
+        parameter = parameter._replace(items=fields["items"].one_of(ITEM_TYPES))
     for written in ("default", "choices"):
         if kind == SECRET and written in fields and fields[written].value() is not None:
             fields[written].refuse(
@@ -342,12 +346,12 @@ def read_parameter(
 
 def _converted(parameter: PlaybookParameter, field: PlaybookField) -> Any:
     with field.locating_errors():
-        return converted(parameter, field.value())
+        return converted(parameter, field.value(keeps_digits=True))
 
 
 def _loop_source(field: PlaybookField, scope: _Scope) -> tuple[str, Any, type | None]:
     """Return a loop's noun, the list or template that it goes through, and the type of its items."""
-    source = _value(field, scope)
+    source = _value(field, scope, keeps_digits=False)
     match source:
         case str() if source in ORDERS:
             return source, None, item_type(source)
@@ -363,11 +367,13 @@ def _loop_source(field: PlaybookField, scope: _Scope) -> tuple[str, Any, type | 
 
 def arguments_by_name(change: RegisteredChange) -> dict[str, ChangeArgument]:
     """The arguments by their names, and by what the command's help calls them where only one is called so: `topic` for
-    TOPIC, `all` for --all, and both `replication_factor` and `replication-factor`."""
+    TOPIC, `all` for --all, and both `replication_factor` and `replication-factor`. TOPIC wins over --topic."""
     called = [
         (one.noun.partition("=")[0] if one.positional else one.option.strip("-").replace("-", "_"), one)
         for one in change.fields
     ]
+    positional = {name for name, field in called if field.positional}
+    called = [(name, field) for name, field in called if field.positional or name not in positional]
     count = Counter(name for name, _ in called)
     known = {name: one for name, one in called if count[name] == 1} | {one.name: one for one in change.fields}
     return known | {name.replace("_", "-"): one for name, one in known.items()}
@@ -396,13 +402,13 @@ def _argument_value(argument: ChangeArgument, field: PlaybookField, scope: _Scop
     return value
 
 
-def _value(field: PlaybookField, scope: _Scope) -> Any:
+def _value(field: PlaybookField, scope: _Scope, *, keeps_digits: bool = True) -> Any:
     """A plain value, in which texts with expressions have become templates."""
     if field.node.kind == "mapping":
-        return {name: _value(one, scope) for name, one in field.table().items()}
+        return {name: _value(one, scope, keeps_digits=keeps_digits) for name, one in field.table().items()}
     if field.node.kind == "sequence":
-        return [_value(one, scope) for one in field.each()]
-    return _text(field, scope) if "${" in field.node.value else field.value()
+        return [_value(one, scope, keeps_digits=keeps_digits) for one in field.each()]
+    return _text(field, scope) if "${" in field.node.value else field.value(keeps_digits=keeps_digits)
 
 
 def _text(field: PlaybookField, scope: _Scope) -> Template | str:

@@ -9,7 +9,7 @@ from logctl.admin.changes.registry import RegisteredChange, changes
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.playbooks.facts import ORDERS
 from logctl.admin.playbooks.model import CONTINUE, QUERY_FIELDS, ROLLBACK, STOP
-from logctl.admin.playbooks.parameters import TYPES
+from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES
 from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, arguments_by_name
 from logctl.admin.playbooks.retries import MOST_RETRIES
 
@@ -49,6 +49,7 @@ def _parameter() -> dict[str, Any]:
         "additionalProperties": False,
         "properties": {
             "type": {"enum": list(TYPES)},
+            "items": {"enum": list(ITEM_TYPES), "description": "The type of a list's entries. Default: text."},
             "description": _TEXT,
             "default": {"description": "The parameter's default value. A parameter without a default is required."},
             "choices": {"type": "array"},
