@@ -334,7 +334,7 @@ def _check_rules(context: Context) -> None:
         from logctl.admin.rules.rules_file import read_rules
         from logctl.admin.wording import counted
 
-        protected, conditions = read_rules(context.rules_path)
+        protected, conditions = read_rules(context.rules_path, checks_types=True)
         counts = f"{counted(len(protected), 'protection')} and {counted(len(conditions), 'condition')} on topics"
         output.note(f"the rules in {context.rules_path} have {counts}")
 

@@ -16,6 +16,8 @@ from importlib.machinery import PathFinder
 from importlib.util import module_from_spec
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.playbooks.comparisons import check_comparisons
+from logctl.admin.playbooks.shapes import Shape
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.extras import install_command
@@ -92,7 +94,8 @@ def _to_ms(duration: str) -> int:
 def expression(text: str, where: str = "") -> Expression:
     """Raises UsageError for a text that is no expression."""
     if len(text) > LONGEST:
-        raise UsageError(f"the playbook expression has {len(text)} characters, but at most {LONGEST} are allowed")
+        message = f"the expression has {len(text)} characters, but at most {LONGEST} are allowed"
+        raise UsageError(message, "split the expression, or match a pattern instead of listing names")
     try:
         names = _program(text).variables()
     except (RuntimeError, ValueError) as error:
@@ -204,15 +207,27 @@ def filled(value: Any, facts: Mapping[str, Any]) -> Any:
     return value
 
 
+def expressions_in(value: Any) -> Iterator[Expression]:
+    """Yield the expressions in a step, or in a part of a step."""
+    if isinstance(value, Expression):
+        yield value
+    elif isinstance(value, Mapping | list | tuple):
+        for part in value.values() if isinstance(value, Mapping) else value:
+            yield from expressions_in(part)
+
+
 def names_in(value: Any) -> frozenset[str]:
     """The variables that a value of a step reads."""
-    if isinstance(value, Template | Expression):
-        return value.names
-    if isinstance(value, Mapping):
-        value = value.values()
-    elif not isinstance(value, list | tuple):
-        return frozenset()
-    return frozenset(name for one in value for name in names_in(one))
+    return frozenset(name for part in expressions_in(value) for name in part.names)
+
+
+def check_types(value: Any, shapes: Mapping[str, Shape]) -> None:
+    """Raise FaultyExpression if an expression in the value compares unlike types."""
+    for part in expressions_in(value):
+        try:
+            check_comparisons(part.text, shapes)
+        except UsageError as error:
+            raise FaultyExpression(f"{part.where}: {error.message}", error.hint) from None
 
 
 def shown(value: Any) -> str:

@@ -14,13 +14,9 @@ from typing import Any, Final, NamedTuple, Union, get_args, get_origin, get_type
 
 from logctl.admin.playbooks.facts import FACTS, MachineFacts
 from logctl.admin.playbooks.model import MACHINE
+from logctl.admin.playbooks.tokens import MACROS, closing, tokens_of
 
-_TOKEN: Final = re.compile(
-    r"""//.*|[bB]?[rR](?:'[^']*'|"[^"]*")|(?:'{3}[\s\S]*?'{3}|"{3}[\s\S]*?"{3})|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\w+|\S"""
-)
 _LITERAL_INDEX: Final = re.compile(r"""\[[rR]?('{3}|"{3}|['"])([^'"\\]+)\1\]""")
-_MACROS: Final = ("all", "exists", "exists_one", "map", "filter")
-_BRACKETS: Final = {"(": 1, "[": 1, "{": 1, ")": -1, "]": -1, "}": -1}
 
 Types = Mapping[str, Any]
 """Name of a variable or field -> its type hint; None where the type is unknown."""
@@ -44,15 +40,15 @@ def item_type(noun: str) -> type:
 
 def entry_type(text: str, variables: Types) -> Any:
     """Return the type of the entries of a list variable, which may be filtered; None for any other expression."""
-    tokens, at = _TOKEN.findall(text), 1
+    tokens, at = tokens_of(text), 1
     while tokens[at : at + 3] == [".", "filter", "("]:
-        at = _closing(tokens, at + 2) + 1
+        at = closing(tokens, at + 2) + 1
     return _entry(variables.get(tokens[0])) if at == len(tokens) else None
 
 
 def unknown_fields(text: str, variables: Types) -> Iterator[UnknownField]:
     """Yield each field that the expression reads from a table or list that lacks it."""
-    return _in_tokens([token for token in _TOKEN.findall(text) if not token.startswith("//")], variables)
+    return _in_tokens(tokens_of(text), variables)
 
 
 def _in_tokens(tokens: Sequence[str], variables: Types) -> Iterator[UnknownField]:
@@ -60,8 +56,8 @@ def _in_tokens(tokens: Sequence[str], variables: Types) -> Iterator[UnknownField
     while at < len(tokens):
         token, name = tokens[at], "".join(tokens[at + 1 : at + 2])
         if token == "." and "".join(tokens[at + 2 : at + 3]) == "(":
-            end = _closing(tokens, at + 2)
-            if name in _MACROS:
+            end = closing(tokens, at + 2)
+            if name in MACROS:
                 yield from _in_tokens(tokens[at + 4 : end], {**variables, tokens[at + 3]: _entry(hint)})
             else:
                 yield from _in_tokens(tokens[at + 3 : end], variables)
@@ -73,7 +69,7 @@ def _in_tokens(tokens: Sequence[str], variables: Types) -> Iterator[UnknownField
                 yield UnknownField(owner, name, tuple(fields))
             hint = fields.get(name)
         elif token == "[":
-            end = _closing(tokens, at)
+            end = closing(tokens, at)
             yield from _in_tokens(tokens[at + 1 : end], variables)
             hint, at = _entry(hint), end + 1
         else:
@@ -84,15 +80,6 @@ def _literal_key(tokens: Sequence[str]) -> str:
     """Return the name in an index such as ['name']; '' for other tokens."""
     index = _LITERAL_INDEX.fullmatch("".join(tokens))
     return index[2] if index else ""
-
-
-def _closing(tokens: Sequence[str], opening: int) -> int:
-    depth = 0
-    for at in range(opening, len(tokens)):
-        depth += _BRACKETS.get(tokens[at], 0)
-        if depth == 0:
-            return at
-    return len(tokens)
 
 
 def _entry(hint: Any) -> Any:

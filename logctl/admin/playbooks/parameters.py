@@ -10,6 +10,7 @@ from typing import Any, Final
 from logctl.admin.changes.arguments import VALUE_TYPES, ValueType
 from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
 from logctl.admin.playbooks.secret_values import evaluate
+from logctl.admin.playbooks.shapes import Shape, shape_of_hint
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference, resolve_nonempty
@@ -74,6 +75,13 @@ FORM_TYPES: Final[Mapping[str, type]] = {
     "integer": int, "broker": int, "number": float, "boolean": bool, SECRET: Secret,
 }  # fmt: skip
 """Those that a form does not take as text."""
+
+
+def parameter_shape(parameter: PlaybookParameter) -> Shape:
+    """Return the type that expressions see."""
+    is_list = parameter.type == "list"
+    shape = shape_of_hint(FORM_TYPES.get(parameter.items if is_list else parameter.type, str))
+    return [shape] if is_list else shape
 
 
 def converted(parameter: PlaybookParameter, given: Any, noun: str = "playbook") -> Any:

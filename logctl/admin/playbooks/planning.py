@@ -48,6 +48,7 @@ from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
+from logctl.admin.playbooks.shapes import shape_of_entries
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.runner import with_saved_deletions
@@ -233,8 +234,9 @@ class PlaybookPlanner:
             yield self._later(step, key, f"each {loop.noun}", variables, _depends(behind, key))
         elif not items:
             yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"the `for_each` loop selects no {loop.noun}",))
+        shape = shape_of_entries(items)
         for prefix, item in keyed_items(key, loop, items):
-            inner = variables.inside(loop.variable, item, is_forecast=bool(behind))
+            inner = variables.inside(loop.variable, item, shape, is_forecast=bool(behind))
             yield from self._steps(loop.steps, prefix, inner)
 
     def _planned(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:

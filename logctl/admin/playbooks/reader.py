@@ -28,6 +28,7 @@ from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
 from logctl.admin.command_nesting import unnested
 from logctl.admin.nodes.checks import CHECKS
+from logctl.admin.playbooks.comparisons import check_comparisons
 from logctl.admin.playbooks.expressions import Expression, Template, expression, names_in, template
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED
 from logctl.admin.playbooks.field_paths import FACT_TYPES, Types, entry_type, item_type, unknown_fields
@@ -40,6 +41,7 @@ from logctl.admin.playbooks.model import (
     ROWS,
     SECRET,
     STOP,
+    UNCHANGED,
     ApprovalStep,
     ChangeStep,
     CheckStep,
@@ -53,9 +55,10 @@ from logctl.admin.playbooks.model import (
     StepKind,
     TellStep,
 )
-from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES, converted
+from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES, converted, parameter_shape
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.playbooks.secret_values import SECRET_PLACES
+from logctl.admin.playbooks.shapes import ANY_KEY, Shape, entry_shape, shape_of_hint, shape_of_value
 from logctl.admin.plugins import load
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SCRIPT_MAX_BYTES
@@ -68,24 +71,31 @@ _FOREIGN_TEMPLATE: Final = re.compile(r"\{\{\s*([A-Za-z_][\w.]*)\s*(?:\|[^{}]*)?
 _FIELDS: Final = ("name", "description", "parameters", "contexts", "steps")
 _OF_PARAMETER: Final = ("type", "items", "description", "default", "choices", "check")
 _RESERVED: Final = FACTS.keys() - UNRESERVED
+_SAMPLE_RESULTS: Final = {ChangeStep: UNCHANGED, RemoteStep: {ANY_KEY: {"exit_code": 0, "output": ""}}}
 COMMON_FIELDS: Final = ("name", "when", "register", "on_failure", "undo", "gate", "retries", "retry_delay")
 
 
 class _Scope(NamedTuple):
     """What an expression may name here. `types`: of the variables whose fields are checked; None checks no fields.
-    `secrets`: the variables that must not be shown."""
+    `secrets`: the variables that must not be shown. `shapes`: of the variables that have no entry in `types`."""
 
     names: frozenset[str]
     types: Types | None
     secrets: frozenset[str] = frozenset()
+    shapes: Mapping[str, Shape] = {}
 
-    def plus(self, name: str, hint: type | None = None) -> _Scope:
-        return _Scope(self.names | {name}, None if self.types is None else {**self.types, name: hint}, self.secrets)
+    def plus(self, name: str, hint: type | None = None, shape: Shape = None) -> _Scope:
+        types = None if self.types is None else {**self.types, name: hint}
+        return _Scope(self.names | {name}, types, self.secrets, {**self.shapes, name: shape})
+
+    def shape(self, name: str) -> Shape:
+        return self.shapes.get(name) or shape_of_hint((self.types or {}).get(name))
 
     def with_result(self, name: str, kind: StepKind) -> _Scope:
         """The scope behind a step that registers `name`."""
         hidden = {name} if isinstance(kind, RemoteStep) and kind.hide_output else set()
-        return self.plus(name)._replace(secrets=self.secrets | hidden)
+        shape = shape_of_value(_SAMPLE_RESULTS.get(type(kind)))
+        return self.plus(name, shape=shape)._replace(secrets=self.secrets | hidden)
 
 
 def read_playbook(text: str, source: str, *, checks_fields: bool = True) -> Playbook:
@@ -121,11 +131,12 @@ class _Reader:
         name = ""
         with self._collecting():
             name = _matching(fields["name"], _NAME, "lowercase letters, digits and hyphens")
-        parameters = self._parameters(fields["parameters"]) if "parameters" in fields else ()
+        parameters = self._parameters(fields["parameters"], checks_fields) if "parameters" in fields else ()
         known = frozenset(fields["parameters"].table()) if "parameters" in fields else frozenset()
         secrets = frozenset(parameter.name for parameter in parameters if parameter.type == SECRET)
         types = {**FACT_TYPES, **dict.fromkeys(known)} if checks_fields else None
-        steps = self._steps(fields["steps"], _Scope(known | _RESERVED, types, secrets))
+        shapes = {parameter.name: parameter_shape(parameter) for parameter in parameters}
+        steps = self._steps(fields["steps"], _Scope(known | _RESERVED, types, secrets, shapes))
         description = fields["description"].text()
         contexts = fields["contexts"].texts() if "contexts" in fields else ()
         if contexts:
@@ -136,11 +147,11 @@ class _Reader:
 
     # -- parameters ----------------------------------------------------------------------------------------------------
 
-    def _parameters(self, given: PlaybookField) -> tuple[PlaybookParameter, ...]:
+    def _parameters(self, given: PlaybookField, checks_fields: bool) -> tuple[PlaybookParameter, ...]:
         found: list[PlaybookParameter] = []
         for name, field in given.table().items():
             with self._collecting():
-                found.append(read_parameter(name, field, [earlier.name for earlier in found], _RESERVED))
+                found.append(read_parameter(name, field, found, _RESERVED, checks_fields=checks_fields))
         return tuple(found)
 
     # -- steps ---------------------------------------------------------------------------------------------------------
@@ -240,7 +251,7 @@ class _Reader:
                 f"playbook variable {variable} is already defined",
                 "set `as: NAME` on the playbook's `for_each` step to give its loop variable another name",
             )
-        inside = scope.plus(variable, hint)
+        inside = scope.plus(variable, hint, _item_shape(source, scope))
         if noun == ITEM and "order" in fields:
             fields["order"].refuse("a loop over a list keeps the order of the list", "remove `order`")
         orders = tuple(ORDERS.get(noun, ["as listed"]))
@@ -308,7 +319,12 @@ STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
 
 
 def read_parameter(
-    name: str, given: PlaybookField, before: list[str], reserved: Collection[str] = ()
+    name: str,
+    given: PlaybookField,
+    before: Collection[PlaybookParameter],
+    reserved: Collection[str] = (),
+    *,
+    checks_fields: bool = True,
 ) -> PlaybookParameter:
     """Read a parameter of a playbook or state file. Its `check` may read the parameters `before`. Raises UsageError."""
     if not _VARIABLE.fullmatch(name):
@@ -321,7 +337,6 @@ def read_parameter(
         if needed not in fields:
             given.refuse(f"the parameter `{name}` needs the field `{needed}`")
     kind = fields["type"].one_of(tuple(TYPES))
-    scope = _Scope(frozenset({*before, "value"}), {})
     parameter = PlaybookParameter(name, kind, fields["description"].text(), required="default" not in fields)
     if "items" in fields:
         if kind != "list":
@@ -338,6 +353,8 @@ def read_parameter(
         choices = tuple(_converted(parameter, one) for one in fields["choices"].each())
         parameter = parameter._replace(choices=choices)
     if "check" in fields:
+        shapes = {known.name: parameter_shape(known) for known in (*before, parameter._replace(name="value"))}
+        scope = _Scope(frozenset(shapes), {} if checks_fields else None, shapes=shapes)
         parameter = parameter._replace(check=_condition(fields["check"], scope))
     if "default" not in fields or fields["default"].value() is None:
         return parameter
@@ -363,6 +380,14 @@ def _loop_source(field: PlaybookField, scope: _Scope) -> tuple[str, Any, type | 
             "write the list as [a, b], or as one expression, such as ${names} or ${groups}",
         )
     return ITEM, source, None
+
+
+def _item_shape(source: object, scope: _Scope) -> Shape:
+    """Return the type of a loop's items, if the list is written out or is a variable."""
+    match source:
+        case Template(pieces=[Expression(text=name)]):
+            return entry_shape(scope.shape(name))
+    return entry_shape(shape_of_value(source))
 
 
 def arguments_by_name(change: RegisteredChange) -> dict[str, ChangeArgument]:
@@ -454,6 +479,9 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
         of_list = "read the fields of a list's entries with all, exists, filter, map or an index"
         hint = f"{near}valid fields: {', '.join(valid)}" if valid else of_list
         field.refuse(f"variable `{owner}` has no field `{name}`", hint)
+    if scope.types is not None:
+        with field.locating_errors():
+            check_comparisons(found.text, {name: scope.shape(name) for name in found.names})
 
 
 def _foreign_templates(field: PlaybookField) -> Iterator[str]:

@@ -87,6 +87,7 @@ from logctl.admin.playbooks.runs import (
     read_runs,
     taken_up,
 )
+from logctl.admin.playbooks.shapes import shape_of_entries
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.remote.events import RemoteOutput
@@ -320,8 +321,9 @@ class PlaybookRun:
         if items is None:
             items = variables.items(loop, self._now(), self._front.nodes)
             self._writes.items(key, items)
+        shape = shape_of_entries(items)
         for prefix, item in keyed_items(key, loop, items):
-            inner = variables.inside(loop.variable, item)
+            inner = variables.inside(loop.variable, item, shape)
             yield from self._steps(loop.steps, prefix, inner)
 
     def _pass_gate(self, step: PlaybookStep, key: str) -> Events:

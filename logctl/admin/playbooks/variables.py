@@ -12,13 +12,15 @@ from typing import Any
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
-from logctl.admin.playbooks.expressions import Expression, filled, names_in, shown
+from logctl.admin.playbooks.expressions import Expression, check_types, expressions_in, filled, names_in, shown
 from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed, with_configs
+from logctl.admin.playbooks.field_paths import FACT_TYPES
 from logctl.admin.playbooks.model import ITEM, MACHINE, ROWS, ChangeStep, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import SECRET_PLACES, evaluate, secrets_in
 from logctl.admin.playbooks.seen_values import seen_text
+from logctl.admin.playbooks.shapes import Shape, shape_of_entries, shape_of_hint, shape_of_value
 from logctl.admin.playbooks.unreported import known_truth
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed
@@ -34,13 +36,15 @@ class PlaybookVariables:
         self.unknown: set[str] = set()
         self._projection = projection
         self._forecasts: frozenset[str] = frozenset()
+        self._shapes: dict[str, Shape] = {}
 
-    def inside(self, name: str, value: Any, *, is_forecast: bool = False) -> PlaybookVariables:
+    def inside(self, name: str, value: Any, shape: Shape = None, *, is_forecast: bool = False) -> PlaybookVariables:
         """The same with one more, for a loop: what is registered there is not seen outside. `is_forecast`: the run
-        may find other items."""
+        may find other items. `shape`: the type that all of the loop's items have."""
         inner = PlaybookVariables({**self.values, name: value}, self._projection)
         inner.unknown = set(self.unknown)
         inner._forecasts = self._forecasts | {name} if is_forecast else self._forecasts
+        inner._shapes = {**self._shapes, name: shape}
         return inner
 
     def reads_cluster(self, value: Any) -> bool:
@@ -113,7 +117,7 @@ class PlaybookVariables:
             return self
         rows = kind.query.rows(session, self.filled(kind.query.values, session))
         session.deadline.renew()  # the time limit applies to each request of a query, not to the whole query
-        return self.inside(ROWS, rows)
+        return self.inside(ROWS, rows, shape_of_value(rows))
 
     def items(self, loop: LoopStep, session: Session, nodes: NodeAccess | None) -> list[Any]:
         """What the loop goes through now, in its order."""
@@ -129,10 +133,15 @@ class PlaybookVariables:
             if loop.noun == "topic" and _names_configs(loop):
                 found = with_configs(session, found, self._projection)
         if (where := loop.where) is not None:
-            outer = self.inside(loop.variable, None)._read(where, session)
+            outer = self.inside(loop.variable, None, shape_of_entries(found))._read(where, session)
             holds = partial(known_truth, where)
             found = [one for one in found if evaluate(holds, where.names, {**outer, loop.variable: one})]
         return found if loop.noun == ITEM else sorted(found, key=ORDERS[loop.noun][loop.order])
+
+    def _shape(self, name: str) -> Shape:
+        if name in self._shapes:
+            return self._shapes[name]
+        return shape_of_value(self.values[name]) if name in self.values else shape_of_hint(FACT_TYPES.get(name))
 
     def _read(self, value: Any, session: Session, *, needs_configs: bool = False) -> dict[str, Any]:
         """Return the variables, with the present facts that a value of a step reads."""
@@ -144,6 +153,7 @@ class PlaybookVariables:
                 "hide_output is not saved",
                 hint,
             )
+        check_types(value, {name: self._shape(name) for name in names})
         facts = [name for name in names if name in FACTS and name not in self.values]
         seen = observed(session, facts, self._projection) if facts else {}
         if "topics" in seen and (needs_configs or _names_configs(value)):
@@ -153,11 +163,7 @@ class PlaybookVariables:
 
 def _names_configs(value: Any) -> bool:
     """Return whether any expression in a step, or in a part of a step, may read the settings of topics."""
-    if isinstance(value, Expression):
-        return "configs" in value.text
-    if isinstance(value, Mapping):
-        return any(map(_names_configs, value.values()))
-    return isinstance(value, list | tuple) and any(map(_names_configs, value))
+    return any("configs" in part.text for part in expressions_in(value))
 
 
 def _list_items(value: Any) -> list[Any]:

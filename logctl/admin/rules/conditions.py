@@ -12,7 +12,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.setting_values import readable_value
+from logctl.admin.playbooks.comparisons import check_comparisons
 from logctl.admin.playbooks.expressions import Expression, FaultyExpression, expression
+from logctl.admin.playbooks.shapes import ANY_KEY, shape_of_value
 from logctl.common.errors import LogctlError, UsageError
 
 TopicValues = Mapping[str, Any]
@@ -48,11 +50,18 @@ class TopicCondition(NamedTuple):
         if before is not None and all(before.get(name) == after.get(name) for name in names):
             return ""
         try:
-            if not self._is_broken(after):
+            if self.when is not None:
+                check_rule_types(self.when)
+                if not _holds(self.when, after):
+                    return ""
+            check_rule_types(self.require)
+            if _holds(self.require, after):
                 return ""
             clauses = _clauses(self.require.text)
             if before and self._is_broken(before) and all(_is_no_worse(clause, before, after) for clause in clauses):
                 return ""
+        except UsageError as error:
+            return f"cannot be checked until the rule is corrected ({error.message}; {error.hint})"
         except LogctlError as error:
             if unknown := [name for name in names if name not in after]:
                 return f"cannot be checked, because the cluster does not report its {', '.join(unknown)}"
@@ -88,11 +97,19 @@ def checked_expression(text: str) -> Expression:
     return compiled
 
 
+def check_rule_types(condition: Expression) -> None:
+    """Raise UsageError if the condition compares unlike types."""
+    settings = {field: _typed(field, "1") for field in _SETTING_FIELDS}
+    check_comparisons(condition.text, {"topic": shape_of_value({**_SAMPLE, **settings, "configs": {ANY_KEY: ""}})})
+
+
 def _holds(condition: Expression, topic: TopicValues) -> bool:
     configs = {name: value for name, value in topic.items() if name not in _SAMPLE}
     for name in ("retention.ms", "retention.bytes"):
         # -1 would pass every upper limit. A condition that compares the setting with -1 or 0 expects the -1.
-        expects_sign = re.search(rf"""{name}['"\])\s]*[=!<>]+\s*['"]?(-1|0)\b""", condition.text)
+        setting_first = rf"""{name}['"\])\s]*([=!<>]+|in\s*\[([^\]]*,)?)\s*['"]?(-1|0)\b"""
+        setting_last = rf"""-1['"]?\s*[=!]=\s*[\w.(\['"]*{name}"""
+        expects_sign = re.search(f"{setting_first}|{setting_last}", condition.text)
         if (_whole_number(configs.get(name)) or 0) < 0 and not expects_sign:
             configs[name] = str(UNLIMITED)
     fields = {name: topic[name] for name in _SAMPLE if name in topic}

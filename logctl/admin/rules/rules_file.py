@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.documents import Value, read_documents
 from logctl.admin.playbooks.expressions import Expression
 from logctl.admin.rules.affected import PROTECTABLE_KINDS
-from logctl.admin.rules.conditions import TopicCondition, checked_expression
+from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.patterns import checked_patterns, matches, matches_either_reading
 
@@ -39,8 +39,11 @@ class SiteRules(NamedTuple):
     conditions: list[TopicCondition]
 
 
-def read_rules(path: str) -> SiteRules:
-    """Read and check all documents of the file. Raises UsageError with the line and the field."""
+def read_rules(path: str, *, checks_types: bool = False) -> SiteRules:
+    """Read and check all documents of the file. Raises UsageError with the line and the field.
+
+    Without `checks_types`, a condition that compares unlike types is accepted here and refuses only the changes that
+    it has to judge. A file that earlier releases accepted thus does not block unrelated commands."""
     rules = SiteRules([], [])
     documents = [document.fields(_SECTIONS, restricting=_SECTIONS) for document in read_documents(path)]
     if not any(documents):
@@ -49,7 +52,7 @@ def read_rules(path: str) -> SiteRules:
         if "protected" in sections:
             rules.protected.extend(map(_protected, sections["protected"].each()))
         if "topics" in sections:
-            rules.conditions.extend(map(_condition, sections["topics"].each()))
+            rules.conditions.extend(_condition(entry, checks_types) for entry in sections["topics"].each())
     return rules
 
 
@@ -77,18 +80,21 @@ def _patterns(value: Value, kind: str) -> list[str]:
     return [pattern.removeprefix("User:") for pattern in patterns] if kind == "user" else patterns
 
 
-def _condition(entry: Value) -> TopicCondition:
+def _condition(entry: Value, checks_types: bool) -> TopicCondition:
     fields = entry.fields(("require", "when", "message"), ("require", "message"), ("when",))
-    when = _expression(fields["when"]) if "when" in fields else None
-    return TopicCondition(_expression(fields["require"]), when, _message(fields["message"]), entry.where)
+    when = _expression(fields["when"], checks_types) if "when" in fields else None
+    return TopicCondition(_expression(fields["require"], checks_types), when, _message(fields["message"]), entry.where)
 
 
-def _expression(value: Value) -> Expression:
+def _expression(value: Value, checks_types: bool) -> Expression:
     text = value.text().strip()
     try:
-        return checked_expression(text)
+        condition = checked_expression(text)
+        if checks_types:
+            check_rule_types(condition)
     except LogctlError as error:
         raise value.wrong(error.message, error.hint) from None
+    return condition
 
 
 def _message(value: Value) -> str:

@@ -11,11 +11,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.documents import Value
-from logctl.admin.playbooks.expressions import Expression, Template, shown, template
+from logctl.admin.playbooks.expressions import Expression, Template, check_types, shown, template
 from logctl.admin.playbooks.fields import PlaybookField
 from logctl.admin.playbooks.model import SECRET, PlaybookParameter
 from logctl.admin.playbooks.parameters import parameter_values
 from logctl.admin.playbooks.reader import read_parameter
+from logctl.admin.playbooks.shapes import shape_of_value
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.yaml_text import YamlNode
 
@@ -29,7 +30,7 @@ def with_parameters(documents: Sequence[Value], sections: Sequence[Value], given
     for name, entry in (pair for section in sections for pair in section.pairs().items()):
         if name in parameters:
             raise entry.wrong("the parameter is declared twice", "declare each parameter once in a file")
-        parameter = parameters[name] = read_parameter(name, PlaybookField(entry.node, entry.file), [*parameters])
+        parameter = parameters[name] = read_parameter(name, PlaybookField(entry.node, entry.file), parameters.values())
         if parameter.type == SECRET:
             hint = "write the secret's source in its place, such as `password: env:NAME`"
             raise entry.wrong("a state file cannot have a secret parameter", hint)
@@ -67,6 +68,7 @@ def _evaluated(text: Template, field: PlaybookField, values: Mapping[str, Any]) 
     if unknown := text.names - values.keys():
         hint = "declare the name under `parameters`, or write $${ for a literal ${"
         field.refuse(f"the state file has no parameter `{min(unknown)}`", hint)
+    check_types(text, {name: shape_of_value(values[name]) for name in text.names})
     for piece in text.pieces:
         if len(text.pieces) > 1 and isinstance(piece, Expression) and piece.value(values) is None:
             field.refuse(f"`{piece.text}` is null, and cannot be part of a text", "give the parameter a value with -p")

@@ -139,3 +139,13 @@ def test_context_listings_name_the_context_of_the_environment(site):
     for verb in ("list", "show"):
         assert "use context other, not" in site(f"context {verb}", env={"LOGCTL_CONTEXT": "other"}).err
         assert "LOGCTL_CONTEXT" not in site(f"context {verb}", env={"LOGCTL_CONTEXT": "prod"}).err
+
+
+def test_a_rule_with_unlike_types_refuses_only_what_it_has_to_judge(site, name, bootstrap):
+    site(f"topic create {name}")
+    write_rules(topics=[{"require": "topic.configs['retention.ms'] in [-1]"}])
+    assert "in ['-1']" in site(f"context add other -b {bootstrap} --rules rules.yaml", 2).err
+    assert "in ['-1']" in site(f"config set --topic {name} retention.ms=-1 -y", 5).err
+    site(f"config set --topic {name} segment.ms=1d -y")
+    write_rules(topics=[{"require": "topic.configs['retention.ms'] in ['-1']"}])
+    site(f"config set --topic {name} retention.ms=-1 -y")

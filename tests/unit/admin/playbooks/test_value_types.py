@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from logctl.admin.playbooks.expressions import FaultyExpression, expression
 from logctl.admin.playbooks.parameters import values_of
 from logctl.admin.playbooks.reader import read_playbook
+from logctl.admin.playbooks.variables import PlaybookVariables
 from logctl.common.errors import UsageError
 
 
@@ -43,3 +45,48 @@ def test_a_wrong_list_is_refused(parameter, given):
 def test_topic_delete_takes_a_topic_by_its_written_name():
     [step] = playbook(step="change: topic delete, with: {topic: 1.10}").steps
     assert step.kind.arguments == {"topics": "1.10"}
+
+
+@pytest.mark.parametrize(
+    ("template", "wrong", "right"),
+    [
+        ("brokers.all(b, !({}))", "b.id in p", "string(b.id) in p"),
+        ("topics.exists(t, t.internal || {})", "t.configs['a.b'] != -1", "t.configs['a.b'] != '-1'"),
+        ("{} ? true : false", "true == p[0]", "'true' == p[0]"),
+        ("{}", "cluster.controller in ['1', '2']", "cluster.controller in [1, 2]"),
+        ("{}", "topics[0].internal == 'false'", "topics[0].internal == false"),
+        ("{}", "p[0] in brokers.map(b, b.id)", "int(p[0]) in brokers.map(b, b.id)"),
+        ("{}", "p == [1.5]", "p == ['1.5']"),
+    ],
+)
+def test_unlike_types_are_refused_with_the_right_spelling(template, wrong, right):
+    step = f'check: "{template}"'
+    with pytest.raises(UsageError) as caught:
+        playbook(step=step.format(wrong))
+    assert f"write `{right}`" in caught.value.hint
+    playbook(step=step.format(right))
+    playbook(step=step.format(wrong), checks_fields=False)
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "p[0] == 1 || p[0] == '1'",
+        "brokers.all(b, b.id in p || string(b.id) in p)",
+        "p[0] in [1, '1'] && p[0] != null && size(p) == 1.0",
+        "(size(p) > 1 ? 1 : 'a') == 'a'",
+        "p.map(x, int(x)).exists(p, p == 1)",
+        "p[0] == 'a == 1' == true // p[0] == 1",
+        "{'a': 1, 'b': true ? 'c' : 2}[p[0]] == 1e-3",
+    ],
+)
+def test_a_comparison_that_can_hold_is_accepted(condition):
+    playbook(step=f'check: "{condition}"')
+
+
+def test_a_run_checks_the_types_of_its_values():
+    variables = PlaybookVariables({"rows": [{"id": "1", "mixed": "a"}, {"id": None, "mixed": 1}]})
+    assert variables.truth(expression("rows.exists(r, r.mixed == 1)"), None)
+    assert PlaybookVariables({"t": {"a": "b"}}).truth(expression("!has(t.size) || t.size == 1"), None)
+    with pytest.raises(FaultyExpression, match="compares text with a number"):
+        variables.truth(expression("rows.all(r, r.id != 1)"), None)
