@@ -34,6 +34,7 @@ def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
             for condition in rules.conditions
             if (objection := condition.objection(before, after))
         ]
+    sentences += _of_lost_offsets(rules, [step for steps in stages for step in steps], session)
     return list(dict.fromkeys(sentences))
 
 
@@ -53,3 +54,29 @@ def _of_protected(rules: SiteRules, affected: Iterable[AffectedResource]) -> Ite
                 against = " against the deletion of its data" if entry.only_deletion else ""
                 remark = entry.match_remark(kind, name)
                 yield f"{kind} {name} is protected{against}{remark}: {entry.message} ({entry.where})"
+
+
+def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) -> Iterator[str]:
+    """Yield a sentence for each protected group that would lose its offsets together with a deleted topic."""
+    topics = [step.arguments["name"] for step in steps if step.action == "topic.delete"]
+    protections = [entry for entry in rules.protected if "group" in entry.patterns]
+    if not (topics and protections):
+        return
+    from logctl.admin.groups.groups import GroupSelection, describe_groups
+    from logctl.admin.groups.lag.measure import positions_of
+    from logctl.client.coordinators import Coordinators
+
+    coordinators = Coordinators(session.cluster)
+    groups, failures, _ = describe_groups(coordinators, GroupSelection(), session.deadline)
+    protected = {group.name: group for group in groups if any(rule.covers("group", group.name) for rule in protections)}
+    positions = positions_of(coordinators, protected, failures, session.deadline)
+    for topic in topics:
+        affected = [AffectedResource("group", group, True) for group in positions if topic in positions[group]]
+        for sentence in _of_protected(rules, affected):
+            yield f"the offsets in topic {topic} would be deleted, and {sentence}"
+    for source, failure in failures.items():
+        is_listing_failure = source.startswith(("broker ", "topic "))
+        for entry in protections:
+            if is_listing_failure or entry.covers("group", source):
+                unknown = f"the offsets of protected groups cannot be checked ({failure.message})"
+                yield f"{unknown}: {entry.message} ({entry.where})"

@@ -149,3 +149,11 @@ def test_a_rule_with_unlike_types_refuses_only_what_it_has_to_judge(site, name, 
     site(f"config set --topic {name} segment.ms=1d -y")
     write_rules(topics=[{"require": "topic.configs['retention.ms'] in ['-1']"}])
     site(f"config set --topic {name} retention.ms=-1 -y")
+
+
+def test_a_topic_with_offsets_of_a_protected_group_is_not_deleted(site, name):
+    site(f"topic create {name} {name}-unread")
+    site(f"group reset {name} --topic {name} --to-earliest -y")
+    write_rules(protected=[{"groups": name, "against": "deletion"}])
+    assert f"group {name} is protected" in site(f"topic delete {name} -y", 5).err
+    site(f"topic delete {name}-unread -y")
