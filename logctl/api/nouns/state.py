@@ -18,6 +18,7 @@ class StateCommands(StateExport):
         parameters: Settings = OMITTED,
         throttle: Size | None = None,
         allow: Names = OMITTED,
+        set_passwords: bool = False,
     ) -> Plan:
         """Change the cluster to match state files, which declare resources such as topics and ACLs.
 
@@ -30,5 +31,6 @@ class StateCommands(StateExport):
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
                 Default: auto, or none if the user may not set throttles.
             allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
+            set_passwords: Also set the declared passwords of existing users, which cannot be compared.
         """
         return self._change("state apply", locals())
