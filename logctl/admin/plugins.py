@@ -109,6 +109,8 @@ class ResourceKind(NamedTuple):
     def observer(self) -> str:
         """The full name of the observer."""
         return self.observe if ":" in self.observe else f"{self.actions}:{self.observe}"
+    temporary_settings: str = ""
+    """The settings that a step sets for a while, by name. A killed step leaves them behind, and can be resumed."""
 
 
 class ServiceCheck(NamedTuple):

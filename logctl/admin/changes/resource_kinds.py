@@ -170,6 +170,7 @@ _KAFKA: Final = (
         "compaction",
         "logctl.admin.topics.compaction",
         "observe_compaction",
+        temporary_settings="logctl.admin.topics.cleaner_settings:TEMPORARY",
         consequences=_assessors(
             "compaction:of_triggered_size", "compaction:of_active_segments", "compaction:of_compaction"
         ),

@@ -12,7 +12,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
+from logctl.admin.plugins import load
 from logctl.client.admin.configs import HIDDEN, Entity
 from logctl.common.errors import StalePlan
 from logctl.security.secrets import fits_mask
@@ -113,17 +115,16 @@ def standing_of(change: Change, seen: State, types: Types = MappingProxyType({})
         return ChangeState.DONE
     if as_before:
         return ChangeState.OPEN
-    is_between = _between(seen, change.before, change.after, types) or _is_triggered(change, seen, types)
+    is_between = _between(seen, change.before, change.after, types) or _has_temporary_settings(change, seen, types)
     return ChangeState.BETWEEN if is_between else ChangeState.MOVED
 
 
-def _is_triggered(change: Change, seen: State, types: Types) -> bool:
-    """Return whether the topic of a compaction differs from the plan only in a trigger's temporary settings."""
-    if change.resource.kind != "compaction" or change.before is None:
+def _has_temporary_settings(change: Change, seen: State, types: Types) -> bool:
+    """Return whether the resource is as before the plan, except for the settings that its step sets for a while."""
+    temporary = resource_kind(change.resource.kind).temporary_settings
+    if not temporary or change.before is None:
         return False
-    from logctl.admin.topics.cleaner_settings import TEMPORARY
-
-    return agrees(seen, {"configs": {**change.before["configs"], **TEMPORARY}}, types)
+    return agrees(seen, {"configs": {**change.before["configs"], **load(temporary)}}, types)
 
 
 def _between(seen: State, before: State, after: State, types: Types) -> bool:
