@@ -33,7 +33,7 @@ def three_nodes(engine, folder):
     """Return a context manager for the addresses of a new cluster. Any other client's change would break a law."""
     if engine == "apache":
         return apache_cluster(folder, APACHE_SETTINGS | _SETTINGS, nodes=3, heap=HEAP)
-    return several_up(folder, OUR_SETTINGS | _SETTINGS, 3)
+    return several_up(folder, OUR_SETTINGS | _SETTINGS | {"log.flush.policy": "os"}, 3)
 
 
 def reset(reader, operator):

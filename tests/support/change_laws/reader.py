@@ -41,6 +41,7 @@ class StateReader:
         addresses = enumerate(bootstrap.split(","), 1)
         self._brokers = {broker: socket.create_connection(address.split(":"), 60) for broker, address in addresses}
         self._barriers = count(time_ns())
+        self._known_offset, self._known_facts = None, []
 
     def close(self):
         for connection in self._brokers.values():
@@ -54,20 +55,11 @@ class StateReader:
             with suppress(_Unsettled):
                 if self._ask(admin.ListPartitionReassignmentsRequest(timeout_ms=30_000, topics=None), 0).topics:
                     raise _Unsettled
-                self.await_brokers()
-                state.update([*self._topics(), *self._configs(), *self._offsets(), *self._access()])
+                state.update([*self._metadata(), *self._topics(), *self._offsets()])
                 return True
 
         wait_until(is_read, "a cluster without moves and elections", max_pause_s=0.02)
         return state
-
-    def _ask(self, request, version, broker=1):
-        request.API_VERSION = version
-        request.with_header()
-        self._brokers[broker].sendall(request.encode(header=True, framed=True))
-        with self._brokers[broker].makefile("rb") as stream:
-            frame = stream.read(int.from_bytes(stream.read(4), "big"))
-        return _checked(_decoded(request.header.get_response_class(), frame))
 
     def await_brokers(self):
         """Change a setting and wait until each broker shows the value: brokers apply changes in order."""
@@ -80,6 +72,23 @@ class StateReader:
             "every broker to apply the metadata log",
             max_pause_s=0.02,
         )
+
+    def _ask(self, request, version, broker=1):
+        request.API_VERSION = version
+        request.with_header()
+        self._brokers[broker].sendall(request.encode(header=True, framed=True))
+        with self._brokers[broker].makefile("rb") as stream:
+            frame = stream.read(int.from_bytes(stream.read(4), "big"))
+        return _checked(_decoded(request.header.get_response_class(), frame))
+
+    def _metadata(self):
+        """Return settings, ACLs, quotas and users. They are read again only if the metadata log has grown."""
+        [log] = self._ask(admin.DescribeQuorumRequest(topics=[("__cluster_metadata", [(0,)])]), 0).topics
+        offset = _checked(log.partitions[0]).high_watermark
+        if offset != self._known_offset:
+            self.await_brokers()  # appends one record
+            self._known_offset, self._known_facts = offset + 1, [*self._configs(), *self._access()]
+        return self._known_facts
 
     def _topics(self):
         for topic in map(_checked, self._ask(metadata.MetadataRequest(topics=None), 12).topics):
