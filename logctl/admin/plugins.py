@@ -104,13 +104,13 @@ class ResourceKind(NamedTuple):
     """The actions of a service from which a site can protect resources (`rules/affected.py`)."""
     ruled_steps: str = ""
     """(step, session) -> the ordinary steps with the same effect, which a site's rules judge in the step's place."""
+    temporary_settings: str = ""
+    """The settings that a step sets for a while, by name. A killed step leaves them behind, and can be resumed."""
 
     @property
     def observer(self) -> str:
         """The full name of the observer."""
         return self.observe if ":" in self.observe else f"{self.actions}:{self.observe}"
-    temporary_settings: str = ""
-    """The settings that a step sets for a while, by name. A killed step leaves them behind, and can be resumed."""
 
 
 class ServiceCheck(NamedTuple):
