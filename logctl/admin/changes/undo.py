@@ -67,7 +67,7 @@ class UndoPlan(NamedTuple):
             changes=tuple(
                 _reversed_change(change, state_of(snapshot, change.resource), self.record) for change in changes
             ),
-            steps=tuple(_undo_step(plan, step) for step in kept),
+            steps=tuple(_undo_step(plan, _in_present_order(step, snapshot)) for step in kept),
             notes=() if steps else (f"plan {self.record.plan_id} has nothing to undo",),
             warnings=tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
             cluster_id=plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
@@ -179,6 +179,18 @@ def _undo_obstacle(step: Step, gone: set[int]) -> str:
         )
     is_lost = secrets_missing(concealed(step.undo.arguments))
     return "the value to restore is a secret, which is not kept in the audit journal" if is_lost else ""
+
+
+def _in_present_order(step: Step, snapshot: Snapshot) -> Step:
+    """Return a move with the order that its replicas have now, which the undo of its undo must restore. A later change
+    of the preferred leader does not make a move stale."""
+    if step.action != "replicas.move":
+        return step
+    partitions = []
+    for topic, number, brokers in step.arguments["partitions"]:
+        present = (state_of(snapshot, Resource("replicas", f"{topic}:{number}")) or {}).get("replicas", ())
+        partitions.append([topic, number, present if set(present) == set(brokers) else brokers])
+    return step._replace(arguments={**step.arguments, "partitions": partitions})
 
 
 def _undo_step(plan: Plan, step: Step) -> Step:

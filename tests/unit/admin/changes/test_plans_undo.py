@@ -193,3 +193,12 @@ def test_the_undo_of_a_reset_names_the_offsets_that_it_deletes() -> None:
     now = Snapshot(states={change.resource: group | change.after})
     [back] = UndoPlan(record(Plan("reset", (change,), (step,)), {0: "done"})).plan(now).changes
     assert back.after["offsets"] == {"orders-0": 1, "orders-1": None}
+
+
+def test_an_undone_undo_keeps_the_preferred_leader_that_was_chosen_after_the_move() -> None:
+    change = Change(Resource("replicas", "orders:0"), {"brokers": [1, 2]}, {"brokers": [2, 3]})
+    back = Undo("replicas.move", "move back", {"partitions": [["orders", 0, [1, 2]]]})
+    move = Step("replicas.move", "move", {"partitions": [["orders", 0, [3, 2]]]}, undo=back)
+    demoted = Snapshot(states={change.resource: {"brokers": [2, 3], "replicas": [2, 3]}})
+    [step] = UndoPlan(record(Plan("move", (change,), (move,)), {0: "done"})).plan(demoted).steps
+    assert step.undo.arguments["partitions"] == [["orders", 0, [2, 3]]]
