@@ -332,7 +332,11 @@ def rollback(
 def set_throttle(
     rate: Annotated[str, Argument("The new throttle per broker, in bytes per second, such as 100MiB.", "RATE")],
 ) -> Unresolved:
-    """Change the throttle of a running reassignment, including moves that have not started yet."""
+    """Change the throttle of a running reassignment, including moves that have not started yet.
+
+    The rate replaces `--throttle auto` or a fixed throttle until the reassignment ends, also after a resume, and also
+    if another machine runs the reassignment.
+    """
     from logctl.admin.moves.limits import parse_rate
     from logctl.admin.moves.throttle_changes import ChangeThrottleRate
 

@@ -2,6 +2,9 @@
 
 Strain is read over the protocol, without writing to any topic: a replica has left an in-sync set, or a broker of the
 move answers much later than before the move. That request waits in the same queues as produce requests do.
+
+An operator's rate ends the adjustment. The brokers' settings are all that machines, tools and resumed runs share, so
+the rate itself shows its origin: an automatic rate is one byte more than a whole number of KiB.
 """
 
 from __future__ import annotations
@@ -39,6 +42,15 @@ def next_rate(rate: int, used: float, ingress: int, calm: ClusterStrain, now: Cl
     elif used >= rate / 2:
         rate += rate // 2
     return max(rate, lowest_rate(ingress))
+
+
+def as_automatic(bytes_per_s: int) -> int:
+    """Round a rate up to the next rate that is recognised as automatic."""
+    return bytes_per_s + (1 - bytes_per_s) % 1024
+
+
+def is_automatic(bytes_per_s: int) -> bool:
+    return bytes_per_s > _HEADROOM_BYTES_PER_S and bytes_per_s == as_automatic(bytes_per_s)
 
 
 def lowest_rate(ingress_bytes_per_s: int) -> int:

@@ -57,7 +57,7 @@ def open_claims(cluster: Cluster, deadline: Deadline) -> list[OpenClaim]:
         claim = claim._replace(rates={one: rates for one, rates in claim.rates.items() if one not in unreachable})
         differing = [entity for entity, values in claim.restored(now).items() if values != now[entity]]
         shows_it = any(one.kind == "topic" or str(claim.bytes_per_s) in now[one].values() for one in differing)
-        if shows_it or (differing and (claim.adapts or is_partly_restored)):
+        if shows_it or (differing and (claim.adapts or is_partly_restored or claim.plan_id in running)):
             found.append(OpenClaim(claim, claim.plan_id in running, claim.is_needed(cluster, deadline), unreachable))
     return found
 

@@ -8,6 +8,7 @@ Theory of operation
 
 The steps carry a `ThrottleClaim` with the settings of before, so the journal has these before anything is set, and any
 later run can put them back (`leftovers.py`). Names that others add meanwhile for other partitions stay.
+A rate that an operator sets meanwhile holds for the rest of the plan, and ends with the plan.
 
 Throttles end as they began and vary in between, so the plan has no state of them: the last step verifies itself.
 """
@@ -25,6 +26,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
+from logctl.admin.moves.auto_throttle import as_automatic, is_automatic
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
@@ -69,6 +71,11 @@ class ThrottleClaim(NamedTuple):
     @property
     def places(self) -> list[TopicPartition]:
         return [(topic, number) for topic, numbers in self.partitions.items() for number in numbers]
+
+    @property
+    def first_rate(self) -> str:
+        """The value that the brokers' settings get at the start."""
+        return str(as_automatic(self.bytes_per_s) if self.adapts else self.bytes_per_s)
 
     def for_waves(self) -> dict[str, Any]:
         """The little that each wave has to carry."""
@@ -160,18 +167,20 @@ def set_throttles(session: Session, arguments: SetThrottlesArguments, dry: bool)
     """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
     cluster, deadline = session.cluster, session.deadline
     claim = ThrottleClaim(**arguments["claim"])
-    rate, edits = str(claim.bytes_per_s), {}
+    rate, edits = claim.first_rate, {}
     earlier = claim.settings(cluster, deadline)
     for entity, now in earlier.items():
         before = claim.rates[entity.name] if entity.kind == "broker" else {}
-        if not arguments["replaces"] and any(now[name] not in (text, rate) for name, text in before.items()):
+        if not arguments["replaces"] and any(
+            now[name] not in (text, rate, str(claim.bytes_per_s)) for name, text in before.items()
+        ):
             raise StalePlan(
                 f"the replication throttle of {entity} has changed since the reassignment was planned",
                 "plan the reassignment again",
             )
         edits[entity] = dict.fromkeys(before, rate)
     apply_edits(cluster, edits, deadline, dry)
-    if arguments["replaces"] and not dry:
+    if not dry:
         _await_replacement(cluster, claim, earlier, deadline)
     return {claim.resource: None}
 
@@ -182,10 +191,10 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
     def other_rates(settings: ThrottleSettings) -> set[tuple[str, str | None]]:
         rates = {name: values[RATES[0]] for (kind, name), values in settings.items() if kind == "broker"}
         replaced = (broker for broker in rates if RATES[0] in claim.rates[broker])
-        return {(broker, rates[broker]) for broker in replaced if rates[broker] != str(claim.bytes_per_s)}
+        return {(broker, rates[broker]) for broker in replaced if rates[broker] not in (None, claim.first_rate)}
 
-    backoff = Backoff()
-    while stale := other_rates(earlier) & other_rates(claim.settings(cluster, deadline)):
+    backoff, old = Backoff(), other_rates(earlier)
+    while old and (stale := old & other_rates(claim.settings(cluster, deadline))):
         backoff.pause(deadline)
         if deadline.expired:
             raise OperationFailed(
@@ -238,18 +247,47 @@ class WaveThrottle:
         self._copying = [move for move in wave if move.adding]
         self._rates_before = arguments["rates"]
         self.brokers = [int(broker) for broker in self._rates_before]
-        self.bytes_per_s = int(arguments["bytes_per_s"])
+        self._adapts = bool(arguments["adapts"])
+        planned = int(arguments["bytes_per_s"])
+        self._planned = as_automatic(planned) if self._adapts else planned
         self._added: dict[Entity, dict[str, list[str]]] = {}
-        self._rates_seen: dict[Entity, str | None] = {}
+        self._rates_seen: dict[tuple[Entity, str], int] = {}
         self._intact: set[Entity] = set()
         self._propagation = Deadline(_PROPAGATION_S)
 
+    @property
+    def operator_rate(self) -> int | None:
+        """The lowest rate that an operator has set in place of the plan's rate, as last read."""
+        return min(
+            (rate for (broker, _), rate in self._rates_seen.items() if self._is_chosen(broker, rate)), default=None
+        )
+
+    @property
+    def bytes_per_s(self) -> int:
+        """The rate of the move, as last read."""
+        return self.operator_rate or min(filter(self._is_own, self._rates_seen.values()), default=self._planned)
+
+    def _is_own(self, rate: int) -> bool:
+        return is_automatic(rate) if self._adapts else rate == self._planned
+
+    def _is_chosen(self, broker: Entity, rate: int) -> bool:
+        """Return whether the rate is an operator's. A broker's rate of before the plan may have been restored by
+        another run, so that rate never raises a fixed throttle."""
+        is_restored = not self._adapts and rate > self._planned and str(rate) == self._rates_before[broker.name]
+        return not self._is_own(rate) and not is_restored
+
+    def _read(self, deadline: Deadline) -> ThrottleSettings:
+        """Read the throttle settings, and remember the rates."""
+        now = throttle_settings(self._cluster, self.brokers, by_topic(move.place for move in self._copying), deadline)
+        self._rates_seen |= {
+            (entity, name): int(text) for entity in now for name in RATES if (text := now[entity].get(name))
+        }
+        return now
+
     def begin(self, deadline: Deadline) -> None:
-        """A rate that was changed during an earlier wave holds on; one that another run has put back is set again."""
-        now = throttle_settings(self._cluster, self.brokers, by_topic(one.place for one in self._copying), deadline)
-        rates = {name: values[RATES[0]] for (kind, name), values in now.items() if kind == "broker"}
-        changed = {int(rate) for broker, rate in rates.items() if rate and rate != self._rates_before[broker]}
-        self.set_rate(min(changed - {self.bytes_per_s}, default=self.bytes_per_s), deadline)
+        """Throttle the wave's replicas, at the rate that an earlier wave or an operator has left."""
+        now = self._read(deadline)
+        self._set_rate(self.bytes_per_s, now, deadline)
         self._added = self._missing_entries(now)
         self._edit_lists("append", deadline)
         self._propagation.renew()
@@ -257,7 +295,7 @@ class WaveThrottle:
     def lost_settings(self, deadline: Deadline) -> Edits:
         """Return the edits that set the throttle again where it has been removed. Brokers show a change late, so a
         setting counts as removed only after it was seen, or after a few seconds."""
-        now = throttle_settings(self._cluster, self.brokers, by_topic(move.place for move in self._copying), deadline)
+        now = self._read(deadline)
         edits: dict[Entity, dict[str, Any]] = {
             topic: {name: {"append": entries} for name, entries in lists.items()}
             for topic, lists in self._missing_entries(now).items()
@@ -265,9 +303,7 @@ class WaveThrottle:
         }
         for entity, values in now.items():
             if entity.kind == "broker" and (unset := [name for name in RATES if values[name] is None]):
-                edits[entity] = dict.fromkeys(unset, str(self._rates_seen.get(entity, self.bytes_per_s)))
-            elif entity.kind == "broker":
-                self._rates_seen[entity] = values[RATES[0]]
+                edits[entity] = {name: str(self._rates_seen.get((entity, name), self.bytes_per_s)) for name in unset}
         self._intact |= now.keys() - edits.keys()
         return {entity: edit for entity, edit in edits.items() if entity in self._intact or self._propagation.expired}
 
@@ -283,10 +319,25 @@ class WaveThrottle:
                         missing.setdefault(topic, {}).setdefault(setting, []).append(entry)
         return missing
 
-    def set_rate(self, bytes_per_s: int, deadline: Deadline) -> None:
-        running = [Entity("broker", str(broker)) for broker in self.brokers if broker in self._cluster.brokers]
-        apply_edits(self._cluster, dict.fromkeys(running, dict.fromkeys(RATES, str(bytes_per_s))), deadline)
-        self.bytes_per_s = bytes_per_s
+    def adapt(self, bytes_per_s: int, deadline: Deadline) -> None:
+        """Set an automatic rate, unless an operator has set a rate. Kafka has no conditional write, so the settings
+        are read directly before."""
+        now = self._read(deadline)
+        if self.operator_rate is None:
+            self._set_rate(as_automatic(bytes_per_s), now, deadline)
+
+    def _set_rate(self, bytes_per_s: int, now: ThrottleSettings, deadline: Deadline) -> None:
+        """Write the rate to each setting that has neither this rate nor an operator's."""
+
+        def is_due(broker: Entity, text: str | None) -> bool:
+            return not text or (int(text) != bytes_per_s and not self._is_chosen(broker, int(text)))
+
+        edits = {
+            entity: {name: str(bytes_per_s) for name in RATES if is_due(entity, values[name])}
+            for entity, values in now.items()
+            if entity.kind == "broker"
+        }
+        apply_edits(self._cluster, edits, deadline)
 
     def end(self, deadline: Deadline) -> None:
         """Or new records of these partitions would count against the throttle of later waves."""

@@ -9,6 +9,7 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
+from logctl.admin.moves.auto_throttle import is_automatic
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,
@@ -106,7 +107,12 @@ class ChangeThrottleRate(NamedTuple):
         if not settings:
             moving = {broker for one in under_way(cluster, None, deadline).values() for broker in one.replicas}
             found = replication_throttles(cluster, (), deadline).brokers
-            settings = {str(broker): tuple(rates) for broker, rates in found.items() if broker in moving}
+            in_use = [rates for broker, rates in found.items() if broker in moving]
+            settings = {  # the brokers of later waves have the same rates as those of the running wave
+                str(broker): tuple(rates)
+                for broker, rates in found.items()
+                if rates in in_use or any(map(is_automatic, rates.values()))
+            }
         if not settings:
             raise OperationFailed(
                 "no throttled reassignment is running",

@@ -27,6 +27,7 @@ from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.journal import entry_time
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import present_room_bytes
@@ -169,7 +170,10 @@ class _WaveRun:
                 if seen.throttle_bytes_per_s:
                     self._deadline.extend(max(0.0, STUCK_AFTER_S - self._deadline.timeout_s))
             yield from self._keep_throttle()
-            self._adjust(seen)
+            if self._throttle is not None and (rate := self._throttle.operator_rate):
+                self._report_operator_rate(rate)
+            elif not self._is_cleared:
+                self._adjust(seen)
             last = progress
             yield progress
 
@@ -194,6 +198,14 @@ class _WaveRun:
             message = f"another client removed the replication throttle of {listed(lost)}; {effect}"
             advice = "during a move, pause tools that revert settings, such as Strimzi's operators"
             yield Remains(warning("throttle-lost", message, advice, resources=[*map(str, lost)]))
+
+    def _report_operator_rate(self, bytes_per_s: int) -> None:
+        """Warn that an operator's rate holds. The session shows each warning once."""
+        planned = "its planned rate" if self._calm is None else "an automatic rate"
+        self._cluster.warn_operator(
+            f"the throttle was set to {rate_text(bytes_per_s)}: the move keeps that rate instead of {planned}, "
+            "and restores the earlier throttle settings when it ends"
+        )
 
     def _no_progress(self, stuck: str) -> DeadlineExceeded:
         left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
@@ -236,10 +248,8 @@ class _WaveRun:
         used = busiest_bytes([rest._replace(size_bytes=round(rate / len(rest.adding))) for rest, rate in copying])
         with suppress(LogctlError):  # a broker has just gone; the rate stays until the next time
             strain = measure_strain(self._cluster, self._throttle.brokers, self._deadline)
-            in_force = seen.throttle_bytes_per_s or self._throttle.bytes_per_s  # `throttle set` may have changed it
-            rate = next_rate(in_force, used + ingress, ingress, self._calm, strain)
-            if rate != in_force:
-                self._throttle.set_rate(rate, self._deadline)
+            rate = next_rate(self._throttle.bytes_per_s, used + ingress, ingress, self._calm, strain)
+            self._throttle.adapt(rate, self._deadline)
 
     def _elect(self, places: list[TopicPartition]) -> None:
         """An election that is refused leaves a leader that works, so the move has not failed."""
