@@ -104,7 +104,13 @@ class BacklogReader:
 def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
     """Return the groups that have partitions in which they are not known to keep up."""
     return [
-        Backlog(lag.group.name, len(lag.group.members), behind, quota)
+        Backlog(
+            lag.group.name,
+            len(lag.group.members),
+            behind,
+            quota,
+            tuple(entry for entry in lag.partitions if entry.is_unmeasured),
+        )
         for lag, _, verdicts, quota in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]

@@ -7,6 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.model import LEVELS, Level
+from logctl.admin.groups.unread_count import UnreadCount, count_unread
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.nodes.findings import HealthFinding, HealthThresholds
 from logctl.admin.nodes.health import ClusterView
@@ -72,6 +73,12 @@ class Backlog(NamedTuple):
     members: int
     partitions: tuple[tuple[PartitionLag, LagVerdict], ...]
     quota: str | None = None
+    unmeasured: tuple[PartitionLag, ...] = ()
+    """All partitions of the group that may hold records, and whose lag is unknown."""
+
+    def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
+        """Count the unread records of these partitions, and of the group's unmeasured partitions."""
+        return count_unread([*(entry for entry, _ in judged if not entry.is_unmeasured), *self.unmeasured])
 
 
 class ProducerQuota(NamedTuple):

@@ -96,7 +96,7 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} {_STALL_TITLES.get(verdict.progress, 'is stalled')}",
-        _position_text(evidence, stuck),
+        _position_text(evidence, backlog, stuck),
         hint=hint,
         effects=_partition_effects(stuck),
         remedies=remedies,
@@ -114,19 +114,19 @@ def _suspected(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "info",
         f"group {backlog.group}",
         f"Group {backlog.group} may be stalled",
-        _position_text(evidence, overdue),
+        _position_text(evidence, backlog, overdue),
         hint="the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict",
         effects=_partition_effects(overdue),
         remedies=_record_remedies(backlog, _oldest(overdue)[0]),
     )
 
 
-def _position_text(evidence: Evidence, stuck: Sequence[Judged]) -> str:
+def _position_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:
     entry, verdict = _oldest(stuck)
     more = f" and {len(stuck) - 1:,} more" if len(stuck) > 1 else ""
     if entry.committed is None:
         return f"in {_name(entry)}{more}, {verdict.reason}"
-    return f"at {_name(entry)} offset {_next_offset(entry):,}{more}, {_unread_text(evidence, stuck)}"
+    return f"at {_name(entry)} offset {_next_offset(entry):,}{more}, {_unread_text(evidence, backlog, stuck)}"
 
 
 def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
@@ -172,7 +172,7 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "warning" if is_written and is_lasting else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
-        f"no members, {_unread_text(evidence, stuck)}",
+        f"no members, {_unread_text(evidence, backlog, stuck)}",
         hint="start the group's consumers; if the group is a job that runs at intervals, mute this cause",
         effects=_partition_effects(stuck),
         remedies=_record_remedies(backlog, _oldest(stuck)[0]),
@@ -187,14 +187,14 @@ def _growth(stuck: Sequence[Judged]) -> float:
     return sum(verdict.produce_rate or 0.0 for _, verdict in stuck)
 
 
-def _unread_text(evidence: Evidence, stuck: Sequence[Judged]) -> str:
-    unread, growth = sum(entry.lag or 0 for entry, _ in stuck), _growth(stuck)
+def _unread_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:
+    unread, growth = backlog.unread(stuck), _growth(stuck)
     oldest_ms = _oldest(stuck)[0].oldest_ms
     if growth:
-        return f"{counted(unread, 'record')} unread (+{rate_count_text(growth)})"
+        return f"{unread.text} (+{rate_count_text(growth)})"
     oldest = "the oldest at least" if any(entry.front_until is not None for entry, _ in stuck) else "the oldest"
     age = "" if oldest_ms is None else f", {oldest} {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
-    return f"{counted(unread, 'record')} unread{age}"
+    return f"{unread.text}{age}"
 
 
 def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
@@ -258,7 +258,7 @@ def _slow(backlog: Backlog) -> Cause | None:
     slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
     if not slow:
         return None
-    unread, growth = sum(entry.lag or 0 for entry, _ in slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
+    unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
     is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
     progress = slow[0][1].progress
     return cause(
@@ -266,7 +266,7 @@ def _slow(backlog: Backlog) -> Cause | None:
         "warning" if is_growing or progress == "rebalancing" else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} {_STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
-        f"{counted(unread, 'record')} unread" + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
+        unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
         hint=STALL_ADVICE.get(progress, MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS),
         effects=_partition_effects(slow),
     )
@@ -314,12 +314,13 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
     if not left:
         return None
     topics = sorted({entry.topic for entry, _ in left})
+    unmeasured = tuple(entry for entry in backlog.unmeasured if entry.topic in topics)
     return cause(
         "group-unsubscribed",
         "info",
         f"group {backlog.group}",
         f"Group {backlog.group} is unsubscribed from {listed(topics)}",
-        f"no member subscribes, {counted(sum(entry.lag or 0 for entry, _ in left), 'record')} unread",
+        f"no member subscribes, {backlog._replace(unmeasured=unmeasured).unread(left).text}",
         hint="start the consumer that reads these records, or delete the offsets if the group no longer needs them",
         effects=_partition_effects(left),
         remedies=[change_remedy("delete the offsets", "group delete-offsets", group=backlog.group, topic=topics)],

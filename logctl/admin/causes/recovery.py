@@ -81,11 +81,11 @@ def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: i
 
 
 def _of_group(evidence: Evidence, group: str, gone_for_ms: int) -> MeasuredRecovery | None:
-    behind = [judged for backlog in evidence.backlogs if backlog.group == group for judged in backlog.partitions]
-    if not behind:
+    backlog = next((backlog for backlog in evidence.backlogs if backlog.group == group), None)
+    if backlog is None or not (behind := backlog.partitions):
         return MeasuredRecovery(gone_for_ms >= _CALM_MS, "no partition falls behind")
     if any(verdict.word == "expired" for _, verdict in behind):
         return None  # the loss hides whether the group is still slow or stalled
-    unread = sum(entry.lag or 0 for entry, _ in behind)
+    unread = backlog.unread(behind)
     is_reading = all(verdict.commit_rate for _, verdict in behind)
-    return MeasuredRecovery(is_reading and gone_for_ms >= _CATCH_UP_MS, f"{counted(unread, 'record')} unread", unread)
+    return MeasuredRecovery(is_reading and gone_for_ms >= _CATCH_UP_MS, unread.text, unread.known)

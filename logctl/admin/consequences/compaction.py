@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
-from logctl.admin.consequences.readers import GroupPositions
+from logctl.admin.consequences.readers import GroupPositions, groups_text
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.records.last_write import newest_timestamps
@@ -141,6 +141,8 @@ def _missed_tombstones(
 ) -> Iterator[Consequence]:
     """Yield the groups whose next record is older than the time for which tombstones are kept."""
     topic, age_ms = partitions[0][0], _whole_number(settings.get(_TOMBSTONE_AGE))
+    if age_ms is not None and positions.doubt:
+        yield unknown(f"not all readers of topic {topic} were checked for missed tombstones ({positions.doubt})")
     if age_ms is None or not positions.of_topic(topic):
         return
     young = _offsets_at_age(session, partitions, age_ms)
@@ -156,7 +158,7 @@ def _missed_tombstones(
     )
     if groups:
         message = (
-            f"{'group' if len(groups) == 1 else 'groups'} {listed(groups, 5)} can miss tombstones of topic {topic} and "
+            f"{groups_text(groups)} can miss tombstones of topic {topic} and "
             f"keep deleted keys: the next record to read is older than {_TOMBSTONE_AGE} ({duration_text(age_ms)})"
         )
         advice = f"let the readers catch up first, or raise {_TOMBSTONE_AGE}"

@@ -11,12 +11,14 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions, reason_of
 from logctl.admin.consequences.retention import remote_only_text
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.unread_count import UnreadCount
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.streams.applications import ApplicationTopic, application_topics
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import memberless_text
+from logctl.admin.usage.topic_readers import TopicReader
 from logctl.admin.usage.topic_writers import recent_writes
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import edges
@@ -58,7 +60,8 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
         )
     if rest:
         read = [topic for topic in rest if positions.members_by_group(topic)]
-        message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
+        count = f"{'at least ' if positions.doubt else ''}{len(read):,}"
+        message = f"the plan also deletes {counted(len(rest), 'topic')}, {count} of them read by consumer groups"
         yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
     if not resets_application:
         yield from _writers(session, {place: span for of_topic in spans.values() for place, span in of_topic.items()})
@@ -86,9 +89,9 @@ def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
         records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
         yield Consequence(
             "records-deleted",
-            Severity.WARNING if unread.by_group else Severity.NOTE,
+            Severity.WARNING if unread.counts or (records and unread.doubt) else Severity.NOTE,
             f"topic {topic} loses up to {counted(records, 'record')}; {unread.text}",
-            {"topic": topic, "records": records, "unread": unread.by_group},
+            {"topic": topic, "records": records, **unread.fields},
         )
 
 
@@ -112,30 +115,41 @@ def _deleted_topic(
     readers_shown: int,
 ) -> Consequence:
     records = None if spans is None else sum(end - first for first, end in spans.values())
-    unread = positions.unread(spans or {}).by_group
+    unread = positions.unread_in([topic], spans)
     members = positions.members_by_group(topic)
     readers = [
-        f"{group} ({counted(running, 'member') if running else memberless_text(commits_ms.get((group, topic)))}"
-        + (f", {unread[group]:,} unread)" if group in unread else ")")
-        for group, running in sorted(members.items(), key=lambda item: (not item[1], item[0]))
+        _reader_text(reader, commits_ms.get((reader.group.name, topic)), unread.counts.get(reader.group.name))
+        for reader in positions.readers(topic)
     ]
     read_by = "no consumer group visible to you reads it"
     if readers:
-        read_by = f"read by {listed(readers, readers_shown)}"
+        read_by = f"read by {listed(readers, readers_shown)}{unread.caveat}"
     elif positions.doubt:
         read_by = f"the groups that read it are unknown ({positions.doubt})"
     if owner is not None:
-        read_by = f"{read_by}; " * bool(readers) + f"the topic {owner.text}"
+        read_by = f"{read_by}; " * bool(readers or unread.doubt) + f"the topic {owner.text}"
     recent_ms = time.time() * 1000 - _RECENT_COMMIT_MS
-    is_read = any(running or commits_ms.get((group, topic), 0) >= recent_ms for group, running in members.items())
+    is_read = any(
+        reader.is_running or commits_ms.get((reader.group.name, topic), 0) >= recent_ms
+        for reader in positions.readers(topic)
+    )
     count = f", up to {counted(records, 'record')}" if records else ""
     return Consequence(
         "topic-deleted",
-        Severity.WARNING if owner or unread or is_read or (records and positions.doubt) else Severity.NOTE,
+        Severity.WARNING if owner or unread.counts or is_read or (records != 0 and unread.doubt) else Severity.NOTE,
         f"topic {topic} {size}{count}; {read_by}",
-        {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, "unread": unread}
+        {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, **unread.fields}
         | ({"application": owner.application} if owner else {}),
     )
+
+
+def _reader_text(reader: TopicReader, last_commit_ms: int | None, unread: UnreadCount | None) -> str:
+    state = counted(reader.members, "member") if reader.members else "running"
+    if not reader.is_running:
+        state = memberless_text(last_commit_ms)
+    if unread is not None:
+        state += f", {unread.qualified(f'{unread.known:,} unread')}"
+    return f"{reader.group.name} ({state})"
 
 
 def _held(session: Session, topics: Sequence[str]) -> dict[str, _Spans]:

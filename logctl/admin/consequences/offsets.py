@@ -15,6 +15,7 @@ from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_group
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
 from logctl.admin.groups.self_assigned import still_committing
+from logctl.admin.groups.unread_count import UnreadCount, count_unread
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.group_kinds import SHARE
@@ -30,9 +31,6 @@ class _Log(NamedTuple):
 
     first: int
     end: int
-
-    def unread(self, offset: int) -> int:
-        return max(0, self.end - max(offset, self.first))
 
     def read(self, offset: int) -> int:
         return max(0, min(offset, self.end) - self.first)
@@ -79,7 +77,9 @@ def of_new_offsets(
             yield unknown(f"the records that group {group} skips or reads again could not be counted", group=group)
             continue
         if moved := {at: offset for at, offset in new.items() if offset is not None and at in logs}:
-            yield _moved(session, group, old, moved, logs, is_whole=doubtful.isdisjoint(old))
+            yield _moved(
+                session, group, old, moved, logs, is_whole=by_topic(doubtful).keys().isdisjoint(by_topic({*old, *new}))
+            )
         if lost := {at: old[at] for at, offset in new.items() if offset is None and at in old and at in logs}:
             yield _lost(group, lost, logs, observed.states.get(group))
     if rest:
@@ -101,10 +101,10 @@ def _still_committing(session: Session, groups: Collection[str]) -> Iterator[Con
 
 
 def _logs(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Logs, set[TopicPartition]]:
-    """Return the offsets of the partitions that exist, and the partitions that exist but did not report them."""
-    numbers = by_topic(partitions)
-    topics = session.cluster.refresh(session.deadline, sorted(numbers)).topics
+    """Return the offsets of all partitions of these partitions' topics, and those that did not report offsets."""
+    topics = session.cluster.refresh(session.deadline, sorted(by_topic(partitions))).topics
     existing = {(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions}
+    numbers = by_topic(existing)
     offsets = edges(session.cluster, numbers, session.deadline)
     logs = {
         (topic, number): _Log(first, end)
@@ -112,7 +112,18 @@ def _logs(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Lo
         for number, (first, end) in enumerate(zip(offsets.first.of(topic), offsets.stable.of(topic), strict=False))
         if first is not None and end is not None
     }
-    return logs, existing.intersection(partitions) - logs.keys()
+    return logs, existing - logs.keys()
+
+
+def _unread(offsets: Mapping[TopicPartition, int], logs: _Logs, kept: Collection[TopicPartition] = ()) -> UnreadCount:
+    """Count what a group at these offsets has not read of the offsets' topics, except in the `kept` partitions."""
+    topics = {topic for topic, _ in offsets}
+    partitions = (
+        PartitionLag(*at, offsets.get(at), -1, "", log.first, log.end, log.end, None)
+        for at, log in logs.items()
+        if at[0] in topics and at not in kept
+    )
+    return count_unread(partitions, logs)
 
 
 def _moved(
@@ -125,24 +136,22 @@ def _moved(
     is_whole: bool,
 ) -> Consequence:
     """The lag is that of all partitions of the group, and is left out unless all of them have reported."""
-
-    def lag(offsets: Mapping[TopicPartition, int]) -> int | None:
-        return sum(logs[at].unread(offset) for at, offset in offsets.items() if at in logs) if is_whole else None
-
     moves = [(at, old[at], offset) for at, offset in new.items() if at in old]
     forward = [(at, max(before, logs[at].first), after) for at, before, after in moves]
     skipped = records_between(session.cluster, forward, session.deadline)
     repeated = sum(max(0, logs[at].read(before) - logs[at].read(after)) for at, before, after in moves)
-    lag_before, lag_after = lag(old) if old else None, lag({**old, **new})
+    unread = _unread({**old, **new}, logs)
+    lag_before = _unread(old, logs).known if old and is_whole else None
+    lag_after = unread.known if is_whole else None
     parts = [f"skips {counted(skipped, 'record')}"] if skipped else []
     parts += [f"reads {counted(repeated, 'record')} again"] if repeated else []
     if started := len(new) - len(moves):
         parts.append(f"gets its first offset in {counted(started, 'partition')}")
     message = f"group {group} {' and '.join(parts) or 'neither skips nor repeats a record'}"
     if lag_after is not None:
-        message += (
-            f", lag {lag_after:,}" if lag_before in (None, lag_after) else f", lag {lag_before:,} -> {lag_after:,}"
-        )
+        at_least = "at least " if _unread(old, logs).is_minimum else ""
+        earlier = "" if lag_before in (None, lag_after) else f"{at_least}{lag_before:,} -> "
+        message += f", lag {earlier}{unread.lag_text}"
     return note(
         "offsets-moved", message, group=group, skipped=skipped, repeated=repeated, lag_before=lag_before,
         lag_after=lag_after,
@@ -151,15 +160,18 @@ def _moved(
 
 def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs, state: State) -> Consequence:
     setting = "share.auto.offset.reset" if state and state["type"] == SHARE else "auto.offset.reset"
-    unread = sum(logs[at].unread(offset) for at, offset in offsets.items())
+    unread = _unread(offsets, logs, positions(state).keys() - offsets.keys())
     read = sum(logs[at].read(offset) for at, offset in offsets.items())
     topics = sorted({topic for topic, _ in offsets})
     message = f"group {group} loses its position in {listed(topics)}"
-    outcomes = [f"skips {counted(unread, 'unread record')} with {setting}=latest"] if unread else []
+    skipped = unread.qualified(counted(unread.known, "unread record"))
+    outcomes = [f"skips {skipped} with {setting}=latest"] if unread.total else []
     outcomes += [f"reads {counted(read, 'record')} again with {setting}=earliest"] if read else []
     if outcomes:
         message += f": a consumer that returns {', or '.join(outcomes)}"
-    return note("offsets-lost", message, group=group, topics=topics, partitions=len(offsets), unread=unread, read=read)
+    return note(
+        "offsets-lost", message, group=group, topics=topics, partitions=len(offsets), unread=unread.total, read=read
+    )
 
 
 def _rejoining(
@@ -169,7 +181,7 @@ def _rejoining(
     if not state or not state["members"]:
         return
     resumed = {at: max(old.get(at, 0), new.get(at) or 0) for at in (*old, *new) if at in logs}
-    at_most = sum(logs[at].unread(offset) for at, offset in resumed.items())
+    at_most = _unread(resumed, logs).total
     members = len(state["members"])
     message = f"group {group} loses {counted(members, 'member')}; running consumers rejoin at the new offsets"
     if at_most:
@@ -190,7 +202,7 @@ def of_removed_members(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 def _uncommitted(entry: PartitionLag) -> int:
     """Return how many records members may have received without committing or acknowledging them."""
-    return entry.window.acquired if entry.window else entry.lag or 0
+    return entry.window.acquired if entry.window else count_unread([entry]).total
 
 
 def _removed(lag: GroupLag, member_ids: Iterable[str]) -> Consequence:

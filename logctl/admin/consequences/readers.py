@@ -7,89 +7,98 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
-from logctl.admin.usage.topic_readers import members_by_topic
+from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.unread_count import Spans, UnreadCount, count_unread
+from logctl.admin.usage.topic_readers import FoundReaders, TopicReader, topic_readers
 from logctl.admin.wording import counted, listed
-from logctl.client.positions import TopicPartition
 from logctl.common.errors import AccessDenied, LogctlError
 
 _GROUPS_SHOWN: Final = 5
 
 
 class Unread(NamedTuple):
-    """`by_group`: the offsets that each group has yet to read. `doubt`: why groups may be missing."""
+    """`counts`: what each group has yet to read, if anything. `doubt`: why groups may be missing."""
 
-    by_group: dict[str, int]
+    counts: dict[str, UnreadCount]
     doubt: str
+
+    @property
+    def by_group(self) -> dict[str, int]:
+        """Return each group's unread records, with all records of its partitions without an offset."""
+        return {group: count.total for group, count in self.counts.items() if count.total}
+
+    @property
+    def fields(self) -> dict[str, object]:
+        """Return the fields of a consequence. Those that qualify `unread` are present only where they apply."""
+        fields: dict[str, object] = {"unread": self.by_group}
+        if records := {group: count.without_offset for group, count in self.counts.items() if count.without_offset}:
+            fields["without_offset"] = records
+        if self.doubt:
+            fields["readers_complete"] = False
+        return fields
 
     @property
     def text(self) -> str:
         """Return the second half of a sentence about deleted records."""
-        names = [f"{group} ({counted(count, 'record')})" for group, count in self.by_group.items()]
+        names = [f"{group} ({count.qualified(counted(count.known, 'record'))})" for group, count in self.counts.items()]
         if names:
-            return f"not yet read by {'group' if len(names) == 1 else 'groups'} {listed(names, _GROUPS_SHOWN)}"
+            return f"not yet read by {groups_text(names)}{self.caveat}"
         if self.doubt:
             return f"the groups that still have to read them are unknown ({self.doubt})"
         return "no consumer group visible to you still has to read them"
 
+    @property
+    def caveat(self) -> str:
+        """Return the clause that follows a list of readers which may be incomplete."""
+        return f"; other readers may be missing ({self.doubt})" if self.doubt else ""
+
 
 class GroupPositions:
-    """The committed offsets in these topics, of all groups that the user may describe, read once and on first use."""
+    """The readers of these topics for a preview, read once and on first use."""
 
     def __init__(self, session: Session, topics: Collection[str]) -> None:
         self._session, self._topics = session, topics
 
-    def of_topic(self, topic: str) -> Mapping[str, list[PartitionLag]]:
-        """Return the partitions of the topic that each group has committed or is assigned."""
-        return self._partitions.get(topic, {})
+    def readers(self, topic: str) -> list[TopicReader]:
+        return self._found.by_topic.get(topic, [])
+
+    def of_topic(self, topic: str) -> Mapping[str, tuple[PartitionLag, ...]]:
+        """Return the partitions of each group that consumes the topic."""
+        return {reader.group.name: reader.partitions for reader in self.readers(topic) if reader.partitions}
 
     def members_by_group(self, topic: str) -> dict[str, int]:
         """Return the groups that use the topic, with the number of their members that do."""
-        return self._members.get(topic, {})
+        return {reader.group.name: reader.members for reader in self.readers(topic)}
 
     @property
     def doubt(self) -> str:
         """Why groups may be missing; empty if none is."""
-        return self._read[1]
+        failures = self._found.failures
+        silent = [name for name, error in failures.items() if not isinstance(error, AccessDenied)]
+        reasons = [f"no answer for {listed(silent)}"] if silent else []
+        return "; ".join(reasons + ["you lack permission"] * (len(silent) < len(failures)))
 
-    def unread(self, spans: Mapping[TopicPartition, tuple[int, int]]) -> Unread:
-        """Count what each group has not read of these ranges of offsets. A group without a commit has read nothing."""
-        counts: dict[str, int] = {}
-        for topic in {topic for topic, _ in spans}:
-            for group, partitions in self.of_topic(topic).items():
-                for entry in partitions:
-                    first, end = spans.get((topic, entry.partition), (0, 0))
-                    unread = max(0, end - max(first, entry.committed or 0))
-                    counts[group] = counts.get(group, 0) + min(
-                        unread, unread if entry.reported is None else entry.reported
-                    )
-        return Unread({group: count for group, count in sorted(counts.items()) if count}, self.doubt)
+    def unread(self, spans: Spans) -> Unread:
+        """Count what each group has not read of these ranges of offsets."""
+        return self.unread_in({topic for topic, _ in spans}, spans)
 
-    @cached_property
-    def _read(self) -> tuple[list[GroupLag], str]:
-        cluster, deadline = self._session.cluster, self._session.deadline
-        try:
-            lags = lag_of_groups(cluster, GroupSelection(), deadline, times=False, topics=self._topics, keeps_all=True)
-        except LogctlError as error:
-            return [], reason_of([error])
-        return lags.groups, reason_of(list(lags.failures.values())) if lags.failures else ""
+    def unread_in(self, topics: Collection[str], spans: Spans | None) -> Unread:
+        """Count what each group has not read of the topics; with `spans`, only within those ranges."""
+        partitions: dict[str, list[PartitionLag]] = {}
+        for topic in topics:
+            for group, entries in self.of_topic(topic).items():
+                partitions.setdefault(group, []).extend(entries)
+        counts = {group: count_unread(partitions[group], spans) for group in sorted(partitions)}
+        return Unread({group: count for group, count in counts.items() if any(count)}, self.doubt)
 
     @cached_property
-    def _partitions(self) -> dict[str, dict[str, list[PartitionLag]]]:
-        by_topic: dict[str, dict[str, list[PartitionLag]]] = {}
-        for lag in self._read[0]:
-            for entry in lag.partitions:
-                by_topic.setdefault(entry.topic, {}).setdefault(lag.group.name, []).append(entry)
-        return by_topic
+    def _found(self) -> FoundReaders:
+        return topic_readers(self._session.cluster, self._topics, self._session.deadline)
 
-    @cached_property
-    def _members(self) -> dict[str, dict[str, int]]:
-        by_topic: dict[str, dict[str, int]] = {}
-        for lag in self._read[0]:
-            for topic, members in members_by_topic(lag.group, (entry.topic for entry in lag.partitions)).items():
-                by_topic.setdefault(topic, {})[lag.group.name] = members
-        return by_topic
+
+def groups_text(names: Collection[str]) -> str:
+    """Return 'group a' or 'groups a, b', and count the groups after the first few."""
+    return f"{'group' if len(names) == 1 else 'groups'} {listed(names, _GROUPS_SHOWN)}"
 
 
 def reason_of(failures: list[LogctlError]) -> str:

@@ -182,7 +182,9 @@ def _remote_loss(tier: TopicTier, positions: GroupPositions) -> Consequence:
     spans = {one.place: (one.start_offset or 0, one.local_start_offset or 0) for one in tier.partitions}
     unread = positions.unread(spans)
     message += f"; {unread.text}"
-    return warning("records-deleted", message, topic=tier.name, records=records, unread=unread.by_group)
+    return Consequence(
+        "records-deleted", Severity.WARNING, message, {"topic": tier.name, "records": records, **unread.fields}
+    )
 
 
 def _new_limits(plan: Plan, prefix: str, session: Session) -> dict[str, dict[str, int]]:
@@ -238,7 +240,7 @@ def deletion_by_limits(
     lost_bytes = sum(cut.deleted_bytes for cut in cuts.values()) if has_sizes else None
     held = f"topic {topic} holds {size_text(sum(whole.values()))}"
     held += "" if has_sizes else " on disk (its size in remote storage is unknown)"
-    fields = {"topic": topic, "records": records, "size_bytes": lost_bytes, "unread": {}}
+    fields: dict[str, object] = {"topic": topic, "records": records, "size_bytes": lost_bytes, "unread": {}}
     later = _later_text(limits)
     if not (records or lost_bytes):
         message = f"{held}; the new retention deletes nothing now{later}"
@@ -251,7 +253,7 @@ def deletion_by_limits(
         fields["after_writes_bytes"] = awaiting_bytes
         message += f": {size_text(lost_bytes - awaiting_bytes)} now, and {_awaiting_text(awaiting_bytes)}"
     message += f"; {unread.text}{later}"
-    fields["unread"] = unread.by_group
+    fields |= unread.fields
     return Consequence("records-deleted", Severity.WARNING, message, fields, replaces=retention_warnings(topic, limits))
 
 
@@ -269,7 +271,7 @@ def _deletion_by_time(session: Session, topic: str, retention_ms: int, positions
     effect = f"up to {counted(records, 'record')}, in whole segments; {unread.text}" if records else "nothing now"
     effect += _later_text({"retention.ms": retention_ms})
     message = f"the size of topic {topic} cannot be read; the new retention deletes {effect}"
-    fields = {"topic": topic, "records": records, "size_bytes": None, "unread": unread.by_group}
+    fields = {"topic": topic, "records": records, "size_bytes": None, **unread.fields}
     if not records:
         return Consequence("records-deleted", Severity.NOTE, message, fields)
     replaced = retention_warnings(topic, ["retention.ms"])

@@ -18,6 +18,8 @@ class ReadingGroup(TypedDict):
     running: Annotated[bool, "whether the group has a member that reads the topic, or that may be about to"]
     members: Annotated[int, "number of the group's members that are assigned partitions of the topic"]
     lag: Annotated[int | None, "the group's lag in the topic; null: unknown"]
+    records_without_offset: Annotated[int, "records in partitions where the group has no offset; `lag` omits them"]
+    unreported_partitions: Annotated[int, "number of partitions whose end is unknown; `lag` omits them"]
     at_end: Annotated[bool, "whether the group has committed the end of every partition of the topic"]
     last_commit_ms: Annotated[int | None, "when a group that is not running last committed in the topic; null: unknown"]
 
@@ -108,8 +110,11 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
 
 
 def _reader_line(reader: ReadingGroup) -> str:
+    from logctl.admin.groups.unread_count import UnreadCount
+
     state = counted(reader["members"], "member") if reader["members"] else "running"
     if not reader["running"]:
         state = memberless_text(reader.get("last_commit_ms"))
-    lag = "unknown" if reader["lag"] is None else count_text(reader["lag"])
+    omitted = reader.get("records_without_offset", 0), reader.get("unreported_partitions", 0)
+    lag = "unknown" if reader["lag"] is None else UnreadCount(reader["lag"], *omitted).lag_text
     return f"read by group {reader['group']}: {state}, lag {lag}"

@@ -8,18 +8,16 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.commit_times import group_activity
-from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.hidden import hidden_groups
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.records.last_write import last_writes
 from logctl.admin.streams.applications import ApplicationTopic, application_topics
 from logctl.admin.topics.figures import FigureMeter, TopicFigures
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import ReadingGroup, TopicUsage
-from logctl.admin.usage.topic_readers import members_by_topic
+from logctl.admin.usage.topic_readers import TopicReader, topic_readers
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.admin.group_kinds import topics_read
 from logctl.client.deadline import Deadline
 from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster
@@ -114,7 +112,7 @@ def _usage(
         "cleanup_policy": figures.cleanup_policy,
         "retention_ms": figures.retention_ms,
         "retention_bytes": figures.retention_bytes,
-        "readers": sorted(readers, key=lambda reader: (not reader["running"], reader["group"])),
+        "readers": readers,
         "readers_complete": are_readers_complete,
         "application": owner.application if owner and owner.members is not None else None,
     }
@@ -124,39 +122,31 @@ def _readers(
     cluster: Cluster, topics: Sequence[Topic], deadline: Deadline
 ) -> tuple[dict[str, list[ReadingGroup]], dict[str, LogctlError]]:
     counts = {topic.name: len(topic.partitions) for topic in topics}
-    try:
-        lags, hidden = together(
-            cluster,
-            lambda: lag_of_groups(
-                cluster, GroupSelection(), deadline, times=False, without_markers=True, topics=list(counts)
-            ),
-            lambda: hidden_groups(cluster, deadline),
-        )
-    except LogctlError as error:
-        return {}, {"groups": error}
-    by_topic: dict[str, list[ReadingGroup]] = {}
-    for lag in lags.groups:
-        partitions: dict[str, list[PartitionLag]] = {}
-        for entry in lag.partitions:
-            partitions.setdefault(entry.topic, []).append(entry)
-        subscribed, members_of = topics_read(lag.group), members_by_topic(lag.group, partitions)
-        for topic, entries in partitions.items():
-            is_running = bool(lag.group.members) and (subscribed is None or topic in subscribed)
-            members = members_of[topic]
-            total = GroupLag(lag.group, tuple(entries)).total
-            ended = sum(map(_is_at_end, entries))
-            at_end = ended == counts.get(topic)
-            reader: ReadingGroup = {
-                "group": lag.group.name, "running": is_running, "members": members, "lag": total, "at_end": at_end,
-                "last_commit_ms": None,
-            }  # fmt: skip
-            by_topic.setdefault(topic, []).append(reader)
+    found = topic_readers(cluster, list(counts), deadline, without_markers=True)
+    by_topic = {
+        topic: [_reading_group(reader, counts[topic]) for reader in readers if reader.partitions]
+        for topic, readers in found.by_topic.items()
+    }
     resting = [(topic, reader) for topic, readers in by_topic.items() for reader in readers if not reader["running"]]
     groups = {reader["group"] for _, reader in resting}
     commits_ms = group_activity(cluster, groups, deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
     for topic, reader in resting:
         reader["last_commit_ms"] = commits_ms.get((reader["group"], topic))
-    return by_topic, lags.failures | hidden
+    return by_topic, found.failures
+
+
+def _reading_group(reader: TopicReader, partition_count: int) -> ReadingGroup:
+    unread = count_unread(reader.partitions)
+    return {
+        "group": reader.group.name,
+        "running": reader.is_running,
+        "members": reader.members,
+        "lag": GroupLag(reader.group, reader.partitions).total,
+        "records_without_offset": unread.without_offset,
+        "unreported_partitions": unread.unreported,
+        "at_end": sum(map(_is_at_end, reader.partitions)) == partition_count,
+        "last_commit_ms": None,
+    }
 
 
 def _is_at_end(entry: PartitionLag) -> bool:

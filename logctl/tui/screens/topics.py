@@ -58,11 +58,11 @@ class _Readers:
 
     def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
         if visible and time.monotonic() >= self._due_s:
-            from logctl.admin.usage.topic_readers import topic_readers
+            from logctl.admin.usage.topic_readers import members_of_all_topics
 
             began_s = time.monotonic()
-            by_topic, failures = topic_readers(session.cluster, session.deadline)
-            items = [{"name": topic, "readers": [*map(list, readers)]} for topic, readers in by_topic.items()]
+            by_topic, failures = members_of_all_topics(session.cluster, session.deadline)
+            items = [{"name": topic, "readers": [*map(list, readers.items())]} for topic, readers in by_topic.items()]
             self._found = ReadItems(items, facts={"failures": reasons(failures)})
             self._due_s = began_s + max(_READERS_EVERY_S, 20 * (time.monotonic() - began_s))
         return self._found
