@@ -16,7 +16,13 @@ from logctl.admin.catalogue.move_arguments import (
     ThrottleOrDefault,
 )
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
-from logctl.admin.catalogue.topic_arguments import ExcludeInternal, TopicPatterns, TopicRegex
+from logctl.admin.catalogue.topic_arguments import (
+    ExcludeInternal,
+    NewPartitions,
+    StartGroups,
+    TopicPatterns,
+    TopicRegex,
+)
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -53,9 +59,6 @@ if TYPE_CHECKING:
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
 TopicName = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
 Config = Annotated[Mapping[str, str] | None, Argument("A topic setting, such as retention.ms=7d.", "NAME=VALUE")]
-NewPartitions = Annotated[
-    str | None, Argument("Broker ids for the new partitions: ':' between replicas, ',' between partitions.", "1:2,2:3")
-]
 IfExists = Annotated[bool, Argument("Do not fail if a topic does not exist.")]
 IfNotExists = Annotated[bool, Argument("Do not fail if the topic already exists.")]
 WithOverrides = Annotated[
@@ -389,6 +392,7 @@ def alter(
     *,
     partitions: Annotated[int | None, Argument("The new total number of partitions.", "TOTAL")] = None,
     replica_assignment: NewPartitions = None,
+    start_groups: StartGroups = None,
     config: Config = None,
     delete_config: Annotated[tuple[str, ...], Argument("Reset this topic setting to its default.", "NAME")] = (),
     replication_factor: Annotated[int | None, Argument("The new number of replicas per partition.")] = None,
@@ -413,7 +417,7 @@ def alter(
         settings[name] = None
     brokers = parse_assignment(replica_assignment)
     if replication_factor is not None:
-        if partitions is not None or brokers or settings:
+        if partitions is not None or brokers or settings or start_groups:
             raise UsageError(
                 "--replication-factor cannot be combined with other changes to the topic",
                 "run `logctl topic alter` twice: once with --replication-factor, and once without",
@@ -424,7 +428,7 @@ def alter(
             "--throttle, --per-broker and --allow apply only with --replication-factor",
             "add --replication-factor, or omit --throttle, --per-broker and --allow",
         )
-    return AlterTopic(topic, partitions, brokers, settings)
+    return AlterTopic(topic, partitions, brokers, settings, start_groups)
 
 
 @change(

@@ -1,8 +1,8 @@
-"""Arguments with which reads select topics and partitions."""
+"""Arguments of the commands about topics and partitions."""
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Literal
 
 from logctl.admin.changes.arguments import Argument
 
@@ -16,4 +16,11 @@ TopicRegex = Annotated[
 ExcludeInternal = Annotated[bool, Argument("Leave out internal topics, such as __consumer_offsets.")]
 PartitionNumbers = Annotated[
     tuple[int, ...], Argument("Select only the partition with this number.", option="--partition", aliases=("-p",))
+]
+NewPartitions = Annotated[
+    str | None, Argument("Broker ids for the new partitions: ':' between replicas, ',' between partitions.", "1:2,2:3")
+]
+StartGroups = Annotated[
+    Literal["empty", "all", "none"] | None,
+    Argument("The topic's groups that start at offset 0 in new partitions. Default: empty, those without members."),
 ]

@@ -7,10 +7,11 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.model import LEVELS, Level
-from logctl.admin.groups.unread_count import UnreadCount, count_unread
+from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.nodes.findings import HealthFinding, HealthThresholds
 from logctl.admin.nodes.health import ClusterView
+from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:

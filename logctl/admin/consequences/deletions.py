@@ -11,12 +11,12 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions, reason_of
 from logctl.admin.consequences.retention import remote_only_text
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.unread_count import UnreadCount
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.streams.applications import ApplicationTopic, application_topics
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
+from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.topics.usage_listing import memberless_text
 from logctl.admin.usage.topic_readers import TopicReader
 from logctl.admin.usage.topic_writers import recent_writes

@@ -15,8 +15,9 @@ from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_group
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
 from logctl.admin.groups.self_assigned import still_committing
-from logctl.admin.groups.unread_count import UnreadCount, count_unread
+from logctl.admin.groups.unread_count import count_unread
 from logctl.admin.listings.units import duration_text
+from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import edges

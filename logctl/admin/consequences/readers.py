@@ -8,7 +8,8 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.lag.measure import PartitionLag
-from logctl.admin.groups.unread_count import Spans, UnreadCount, count_unread
+from logctl.admin.groups.unread_count import Spans, count_unread
+from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.usage.topic_readers import FoundReaders, TopicReader, topic_readers
 from logctl.admin.wording import counted, listed
 from logctl.common.errors import AccessDenied, LogctlError

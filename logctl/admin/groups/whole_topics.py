@@ -28,7 +28,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
-_START_SETTING: Final = "share.auto.offset.reset"
+START_SETTING: Final = "share.auto.offset.reset"
 
 
 def with_whole_topics(
@@ -86,7 +86,7 @@ def _with_waiting_counted(cluster: Cluster, lags: list[GroupLag], deadline: Dead
     names = [lag.group.name for lag in stopped if any(map(is_unstarted, lag.partitions))]
     starts: dict[str, str] = {}
     with suppress(LogctlError):
-        starts = group_values(cluster, names, _START_SETTING, deadline)
+        starts = group_values(cluster, names, START_SETTING, deadline)
     return [
         lag._replace(partitions=tuple(map(_all_waiting, lag.partitions)))
         if starts.get(lag.group.name, "").lower() == "earliest"

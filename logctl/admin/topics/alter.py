@@ -23,6 +23,7 @@ class AlterTopic(NamedTuple):
     total: int | None = None
     assignment: tuple[tuple[int, ...], ...] = ()
     settings: Mapping[str, str | None] = MappingProxyType({})
+    start_groups: str | None = None
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -33,6 +34,8 @@ class AlterTopic(NamedTuple):
             )
         if self.total is None and self.assignment:
             raise UsageError("--replica-assignment places new partitions, so it requires --partitions")
+        if self.total is None and self.start_groups:
+            raise UsageError("--start-groups sets offsets in new partitions, so it requires --partitions")
         for operation in self._parts():
             operation.check()
 
@@ -55,7 +58,7 @@ class AlterTopic(NamedTuple):
     def _parts(self) -> list[Operation]:
         parts: list[Operation] = []
         if self.total is not None:
-            parts.append(AddPartitions(self.name, self.total, self.assignment))
+            parts.append(AddPartitions(self.name, self.total, self.assignment, self.start_groups or "empty"))
         if self.settings:
             parts.append(ChangeSettings(Entity("topic", self.name), self.settings))
         return parts

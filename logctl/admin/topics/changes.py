@@ -53,6 +53,9 @@ class CreateTopicArguments(TopicArguments):
 class AddPartitionsArguments(TopicArguments):
     total: int
     assignment: list[list[int]]
+    first: NotRequired[int]
+    """The number of the first new partition."""
+    start_groups: NotRequired[str]
 
 
 # -- several at once -------------------------------------------------------------------------------------------------
@@ -263,11 +266,12 @@ _LOST_BY_GROWTH: Final = {
 
 class AddPartitions(NamedTuple):
     """Give a topic more partitions: `total` is their number afterwards. `assignment` lists the replicas of each new
-    one."""
+    one. `start_groups`: the topic's groups that get offset 0 in the new partitions: 'empty', 'all' or 'none'."""
 
     name: str
     total: int
     assignment: tuple[tuple[int, ...], ...] = ()
+    start_groups: str = "empty"
 
     def wants(self) -> SnapshotRequest:
         return SnapshotRequest((self.name,), near=True)
@@ -305,7 +309,13 @@ class AddPartitions(NamedTuple):
         there = Resource("topic", self.name)
         change = Change(there, {"partitions": have}, {"partitions": self.total})
         sentence = f"add {counted(self.total - have, 'partition')} to topic {self.name}, which has {have}"
-        arguments = AddPartitionsArguments(name=self.name, total=self.total, assignment=[*map(list, self.assignment)])
+        arguments = AddPartitionsArguments(
+            name=self.name,
+            total=self.total,
+            assignment=[*map(list, self.assignment)],
+            first=have,
+            start_groups=self.start_groups,
+        )
         risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
         step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
         remapped = (
@@ -468,6 +478,3 @@ def _wait_until_removed(cluster: Cluster, name: str, deadline: Deadline) -> bool
             return False
         backoff.pause(patience)
     return True
-
-
-ACTIONS: Final = {"create": create, "add_partitions": add_partitions, "delete": delete}

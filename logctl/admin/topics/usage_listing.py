@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column
 from logctl.admin.listings.units import count_text, duration_text, size_text
+from logctl.admin.topics.unread import UnreadCount
 from logctl.admin.wording import counted, listed
 
 _READERS_SHOWN: Final = 20
@@ -110,8 +111,6 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
 
 
 def _reader_line(reader: ReadingGroup) -> str:
-    from logctl.admin.groups.unread_count import UnreadCount
-
     state = counted(reader["members"], "member") if reader["members"] else "running"
     if not reader["running"]:
         state = memberless_text(reader.get("last_commit_ms"))

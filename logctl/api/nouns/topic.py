@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
@@ -127,6 +127,7 @@ class TopicCommands(Commands):
         *,
         partitions: int | None = None,
         replica_assignment: Assignment | None = None,
+        start_groups: Literal["empty", "all", "none"] | None = None,
         config: Settings = OMITTED,
         delete_config: Names = OMITTED,
         replication_factor: int | None = None,
@@ -142,6 +143,8 @@ class TopicCommands(Commands):
             topic: The topic's name.
             partitions: The new total number of partitions.
             replica_assignment: Broker ids for the new partitions: ':' between replicas, ',' between partitions.
+            start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
+                members.
             config: A topic setting, such as retention.ms=7d.
             delete_config: Reset this topic setting to its default.
             replication_factor: The new number of replicas per partition.

@@ -92,6 +92,7 @@ def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
     assert (usage["records"], usage["size_bytes"] > 0, usage["last_write_ms"] > 0) == (5, True, True)
     [reader] = usage["readers"]
     assert reader.pop("last_commit_ms") >= usage["last_write_ms"]
+    assert reader.pop("records_without_offset") == reader.pop("unreported_partitions") == 0
     assert reader == {"group": topic, "running": False, "members": 0, "lag": 4, "at_end": False}
     assert "no members, last commit" in logctl("topic", "describe", topic, "--usage").out
     assert "no members, last commit" in logctl("topic", "delete", topic, "--dry-run").out

@@ -157,3 +157,11 @@ def test_a_topic_with_offsets_of_a_protected_group_is_not_deleted(site, name):
     write_rules(protected=[{"groups": name, "against": "deletion"}])
     assert f"group {name} is protected" in site(f"topic delete {name} -y", 5).err
     site(f"topic delete {name}-unread -y")
+
+
+def test_added_partitions_leave_a_protected_group_alone(site, name):
+    site(f"topic create {name}")
+    site(f"group reset {name} {name}-free --topic {name} --to-earliest -y")
+    write_rules(protected=[{"groups": name}])
+    [left] = json.loads(site(f"topic alter {name} --partitions 2 -y -o json").out)["remaining"]
+    assert left["fields"]["groups"] == [name]

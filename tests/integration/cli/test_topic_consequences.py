@@ -11,8 +11,10 @@ from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.changes import executor
 from logctl.admin.topics import delete_records, trim_policy
+from logctl.admin.usage import topic_readers
 from logctl.client.admin import offsets
 from logctl.client.partitioner import murmur2
+from logctl.common.errors import Unreachable
 from logctl.wire import connection
 from logctl.wire.messages.offset_fetch import OffsetFetchResponse
 
@@ -248,3 +250,40 @@ def test_a_killed_trim_does_not_change_a_later_topic_of_its_name(logctl, name, m
     logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
     assert logctl("topic", "trim", name, "--to-latest", "-y").code == 0
     assert own_settings(logctl, name) == settings
+
+
+def test_every_sum_names_the_records_of_partitions_without_an_offset(logctl, name):
+    make_topic(logctl, name, "--partitions", "2")
+    for partition, count in (("0", 50), ("1", 800)):
+        logctl("record", "produce", name, "--partition", partition, stdin=lines(range(count)))
+    commit(logctl, name, f"{name}:0", 20)
+    fields = consequences(logctl, "topic", "delete", name)["topic-deleted"]["fields"]
+    assert (fields["unread"], fields["without_offset"]) == ({name: 830}, {name: 800})
+    for line in (
+        f"topic delete {name} --dry-run",
+        f"topic trim {name} --to-latest --dry-run",
+        f"config set --topic {name} retention.ms=1m --dry-run",
+        f"group delete {name} --dry-run",
+        f"group reset {name} --topic {name}:0 --to-earliest --dry-run",
+        f"topic describe {name} --usage",
+    ):
+        text = " ".join(logctl(*line.split()).out.split())
+        assert "at least 30" in text
+        assert "plus 800 records in partitions without an offset" in text, text
+
+
+def test_a_silent_coordinator_is_named_beside_the_readers_that_were_found(logctl, topic, monkeypatch):
+    logctl("record", "produce", topic, stdin=lines(range(4)))
+    commit(logctl, topic, topic, 1)
+    read, failures = topic_readers.lag_of_groups, {"broker 7": Unreachable("no answer")}
+    monkeypatch.setattr(
+        topic_readers, "lag_of_groups", lambda *args, **options: read(*args, **options)._replace(failures=failures)
+    )
+    for kind, words in (
+        ("topic-deleted", ("delete", topic)),
+        ("records-deleted", ("trim", topic, "--to-latest")),
+        ("readers-unknown", ("alter", topic, "--partitions", "2")),
+    ):
+        entry = consequences(logctl, "topic", *words)[kind]
+        assert entry["severity"] == "warning"
+        assert "broker 7" in entry["message"]

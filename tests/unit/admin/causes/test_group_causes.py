@@ -240,3 +240,10 @@ def test_a_watcher_gives_a_new_group_the_time_to_get_its_internal_topics():
     rounds = [(0, jobs), (5, []), (40, jobs), (69, jobs), (70, jobs)]
     seen = [(unassigned.lasting(groups, at_s), unassigned.is_starting) for at_s, groups in rounds]
     assert seen == [([], True), ([], False), ([], True), ([], True), (jobs, False)]
+
+
+def test_the_unread_sum_names_the_partitions_without_an_offset():
+    stopped = backlog("stopped", member=None)
+    unstarted = stopped.partitions[0][0]._replace(partition=2, committed=None, start=0, end=800, log_end=800)
+    [cause] = causes(backlogs=[stopped._replace(unmeasured=(unstarted,))])
+    assert "at least 1,000 records unread, plus 800 records in partitions without an offset" in cause["detail"]

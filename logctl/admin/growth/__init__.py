@@ -1,0 +1,1 @@
+"""Adding partitions to a topic, so that its groups skip no record."""

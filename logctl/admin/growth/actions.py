@@ -1,0 +1,30 @@
+"""The actions of topics, in which added partitions also get the offsets of the topic's groups."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.admin.changes.events import Outcomes, RunningAction
+from logctl.admin.contexts.session import Session
+from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions, create, delete
+
+
+def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:
+    """Add partitions, and start the topic's groups there. A plan of an earlier release changes no group."""
+    if dry or "start_groups" not in arguments:
+        return add_partitions(session, arguments, dry)
+    return _grow_with_groups(session, arguments)
+
+
+def _grow_with_groups(session: Session, arguments: AddPartitionsArguments) -> RunningAction:
+    from logctl.admin.growth.group_starts import GroupStarter, TopicGrowth
+
+    growth = TopicGrowth(arguments["name"], range(arguments["first"], arguments["total"]), arguments["start_groups"])
+    starter = GroupStarter(session, growth)
+    outcomes = add_partitions(session, arguments, False)
+    if not any(outcomes.values()):
+        yield from starter.start()
+    return outcomes
+
+
+ACTIONS: Final = {"create": create, "add_partitions": grow, "delete": delete}
