@@ -284,13 +284,15 @@ def resume_plan(
     return _rechecked(_left_of(session, with_saved_deletions(plan, session), source, origin, done))
 
 
-def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: Iterable[int]) -> ChangeRun:
+def _left_of(
+    session: Session, plan: Plan, source: str, origin: Origin, done: Iterable[int], begun: tuple[int, ...] = ()
+) -> ChangeRun:
     from logctl.admin.changes.plan_files import secrets_missing
 
     snapshot = observe(session, plan.wants)
     refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, source)
     refuse_other_services(plan, snapshot, source)
-    left = remaining(plan, done, snapshot)
+    left = remaining(plan, done, snapshot, begun)
     plan = plan._replace(warnings=(*plan.warnings, *vanished_warnings(plan, snapshot)))
     for number in left.steps:
         if secrets_missing(plan.steps[number].arguments):
@@ -308,7 +310,7 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
     from logctl.admin.changes.history import DONE
 
     plan, source = record.plan(), f"plan {record.plan_id}"
-    run = _left_of(session, plan, source, origin, record.done)
+    run = _left_of(session, plan, source, origin, record.done, tuple(record.steps))
     if record.outcome == DONE and run.plan.steps:
         return _left_of(session, plan._replace(steps=(), changes=()), source, origin, ())
     return _rechecked(run)

@@ -194,7 +194,7 @@ def _still_left(plan: Plan, previewed: Remaining, now: Snapshot) -> Remaining:
     """Return the steps that are still left after the preview. The steps of an interrupted plan go on taking effect, so
     fewer steps than in the preview may be left; their resources are still verified. Raises StalePlan when a step is
     needed that the preview did not show."""
-    left = remaining(plan, previewed.done, now)
+    left = remaining(plan, previewed.done, now, previewed.steps)
     if not set(left.steps) <= set(previewed.steps):
         hint = "check the cluster's current state, and repeat the command"
         raise StalePlan("the cluster has changed since the preview", hint)

@@ -5,7 +5,7 @@ From that follows what is left to do of a plan that was begun, or that lay in a 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from enum import Enum
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
@@ -215,21 +215,22 @@ def about(plan: Plan, step: Step) -> tuple[Resource, ...]:
 
 
 def _has_added_partitions(step: Step, snapshot: Snapshot) -> bool:
-    """Return whether the step adds partitions that exist. Unlike other steps, such a step fails when it is repeated."""
+    """Return whether the step adds partitions that exist."""
     if step.action != "topic.add_partitions":
         return False
     topic = state_of(snapshot, Resource("topic", str(step.arguments.get("name"))))
     return agrees(topic, {"partitions": step.arguments.get("total")})
 
 
-def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
-    """Return what is left to do of the plan, of which the steps `done` are known to be done. Raises as `standings`."""
+def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot, begun: Collection[int] = ()) -> Remaining:
+    """Return what is left to do of the plan, of which the steps `done` are known to be done, and the steps
+    `begun` may be half done. Raises as `standings`."""
     known = frozenset(done)
     states = standings(plan, snapshot)
 
     def is_open(index: int) -> bool:
-        if _has_added_partitions(plan.steps[index], snapshot):
-            return False
+        if _has_added_partitions(plan.steps[index], snapshot):  # only the groups' offsets may be left
+            return index in begun and index not in known and "start_groups" in plan.steps[index].arguments
         resources = about(plan, plan.steps[index])
         if any(states.get(resource) is ChangeState.OPEN for resource in resources):
             return True

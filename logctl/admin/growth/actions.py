@@ -5,15 +5,24 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.changes.events import Outcomes, RunningAction
+from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions, create, delete
 
 
 def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:
     """Add partitions, and start the topic's groups there. A plan of an earlier release changes no group."""
-    if dry or "start_groups" not in arguments:
+    if "start_groups" not in arguments:
         return add_partitions(session, arguments, dry)
-    return _grow_with_groups(session, arguments)
+    return _add_missing(session, arguments, True) if dry else _grow_with_groups(session, arguments)
+
+
+def _add_missing(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes:
+    """Add the partitions, unless an interrupted run has added them."""
+    topics = session.cluster.refresh(session.deadline, [arguments["name"]]).topics
+    if any(len(topic.partitions) == arguments["total"] for topic in topics):
+        return {Resource("topic", arguments["name"]): None}
+    return add_partitions(session, arguments, dry)
 
 
 def _grow_with_groups(session: Session, arguments: AddPartitionsArguments) -> RunningAction:
@@ -21,7 +30,7 @@ def _grow_with_groups(session: Session, arguments: AddPartitionsArguments) -> Ru
 
     growth = TopicGrowth(arguments["name"], range(arguments["first"], arguments["total"]), arguments["start_groups"])
     starter = GroupStarter(session, growth)
-    outcomes = add_partitions(session, arguments, False)
+    outcomes = _add_missing(session, arguments, False)
     if not any(outcomes.values()):
         yield from starter.start()
     return outcomes

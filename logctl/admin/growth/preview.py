@@ -24,7 +24,7 @@ def of_new_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
         started, left, doubt = growth_readers(session, growth, positions)
         if names := [group.name for group in started]:
             message = f"{groups_text(names)} will start at offset 0 in the new partitions of topic {growth.topic}"
-            yield note("groups-started", message, topic=growth.topic, groups=names)
+            yield note("groups-started", message, topic=growth.topic, partitions=list(growth.numbers), groups=names)
         yield from (_at_risk(growth, reason, groups) for reason, groups in left.items())
         if doubt:
             yield unknown_readers(growth, doubt)

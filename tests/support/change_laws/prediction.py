@@ -41,6 +41,9 @@ def predict(before, plan):
     for step in plan["steps"]:
         if step["action"] == "replicas.move":  # only the steps have the order of replicas
             _move(state, step["arguments"])
+    for entry in plan.get("consequences", ()):
+        if entry["kind"] == "groups-started":
+            _start_groups(state, **entry["fields"])
     for change in plan["changes"]:
         kind, name, after = change["kind"], change["name"], change["after"]
         if after is None:
@@ -63,6 +66,10 @@ def _move(state, arguments):
             state[leader] = brokers[0]
         elif state[leader] not in brokers:
             state[leader] = ANY
+
+
+def _start_groups(state, topic, partitions, groups):
+    state |= {Fact("group", group, f"offsets.{topic}-{number}"): 0 for group in groups for number in partitions}
 
 
 def _add_partitions(state, topic, after):
