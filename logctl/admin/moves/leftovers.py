@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.history import DONE, JournalledPlan, read_history
+from logctl.admin.changes.history import DONE, FAILED, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
@@ -76,6 +76,8 @@ def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleCla
                 continue
             claim = ThrottleClaim(**step["arguments"]["claim"])
             if step["action"] == SET_THROTTLES:
+                if record.step(number).state == FAILED:  # no wave has run, so other rates and lists are not the plan's
+                    claim = claim._replace(adapts=False, lists={})
                 claims[record.plan_id] = claim._replace(plan_id=record.plan_id), False
             elif record.step(number).state == DONE:
                 for owner in claims.keys() & ([claim.plan_id] if claim.plan_id else [record.plan_id, record.undoes]):

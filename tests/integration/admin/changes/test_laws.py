@@ -97,6 +97,16 @@ def test_an_interrupted_move_is_undone_or_resumed(judge, operator):
     judge.apply(operator, line, judge.preview(operator, line), first_wave_sent)
 
 
+def test_a_rate_that_made_an_undo_stale_outlasts_the_next_move(judge, operator):
+    def apply(line):
+        return judge.apply(operator, line, judge.preview(operator, line))
+
+    moved = apply("reassign move orders:0 --to 3,1 --throttle auto")
+    apply("config set --broker 1 leader.replication.throttled.rate=1GiB")
+    judge.undo(operator, moved)
+    apply("reassign move orders:0 --to 1,2")
+
+
 @pytest.mark.smoke
 @pytest.mark.on_both
 def test_one_random_run(judge, operator):
