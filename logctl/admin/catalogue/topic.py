@@ -7,14 +7,7 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
-from logctl.admin.catalogue.move_arguments import (
-    PER_BROKER,
-    Allow,
-    PerBroker,
-    Places,
-    Throttle,
-    ThrottleOrDefault,
-)
+from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, Throttle, ThrottleOrDefault
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.catalogue.topic_arguments import (
     ExcludeInternal,
