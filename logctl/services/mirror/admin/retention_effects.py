@@ -77,7 +77,7 @@ def _losses(
         records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
         effect = f"up to {counted(records, 'record')}, as soon as the source has deleted them; {unread.text}"
         message = f"with {RETENTION_MS}={values[RETENTION_MS]}, topic {topic} loses {effect if records else 'none now'}"
-        fields = {"topic": topic, "records": records, "unread": unread.by_group}
+        fields = {"topic": topic, "records": records, **unread.fields}
         yield Consequence("records-deleted", Severity.WARNING if records else Severity.NOTE, message, fields)
     if deleting.keys() & {RETENTION_BYTES, "cleanup.policy"} and "delete" in values.get("cleanup.policy", ""):
         limit_bytes = int(values.get(RETENTION_BYTES, -1))
@@ -165,7 +165,7 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
     )
     advice = f"to keep them, first run `logctl config set --topic TOPIC {RETENTION_MS}=-1` on the target"
     severity = Severity.NOTE if is_compared and not (unread.by_group or unread.doubt) else Severity.WARNING
-    fields = {"topics": by_topic, "records": records, "unread": unread.by_group}
+    fields = {"topics": by_topic, "records": records, **unread.fields}
     return Consequence("copies-expire", severity, message, fields, advice)
 
 
