@@ -19,7 +19,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
-from logctl.admin.changes.executor import Recorder, execute
+from logctl.admin.changes.executor import Recorder, execute, validate_plan
 from logctl.admin.changes.guard import (
     Facts,
     GuardDecision,
@@ -88,8 +88,6 @@ class ChangeRun:
 
     def validate(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
-        from logctl.admin.changes.validation import validate_plan
-
         doubts = validate_plan(self.whole_plan, self.session, self._left)
         self.assess()
         known = self.plan.consequences or ()

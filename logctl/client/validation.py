@@ -23,9 +23,3 @@ def may_validate(cluster: Cluster, deadline: Deadline, *, is_topic_config: bool 
 def unvalidated_sentence(cluster: Cluster) -> str:
     """Return the warning for a preview whose validation was skipped."""
     return f"the cluster has not validated this change, and may refuse it: {cluster.skipped_validation}"
-
-
-def warn_if_unvalidated(cluster: Cluster) -> None:
-    """Warn that a preview lacks the cluster's validation, if a request was left out."""
-    if cluster.skipped_validation:
-        cluster.warn_operator(unvalidated_sentence(cluster))

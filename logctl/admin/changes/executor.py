@@ -30,7 +30,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from logctl.admin.changes.aims import check_aims, contested
-from logctl.admin.changes.consequence import Consequence
+from logctl.admin.changes.consequence import NOT_VALIDATED, Consequence, warning
 from logctl.admin.changes.events import (
     Action,
     ChangeIgnored,
@@ -68,8 +68,9 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks, load
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.client.validation import warn_if_unvalidated
+from logctl.client.validation import unvalidated_sentence
 from logctl.common.errors import (
+    AccessDenied,
     Cancelled,
     DeadlineExceeded,
     Declined,
@@ -143,13 +144,18 @@ def validate(plan: Plan, session: Session, left: Remaining | None = None) -> Ite
             changed.update(resources)
 
 
-def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -> None:
-    """Validate the plan, and raise the first error with which the cluster would refuse a step."""
-    session.cluster.skipped_validation = ""
+def validate_plan(plan: Plan, session: Session, left: Remaining | None = None) -> tuple[Consequence, ...]:
+    """Raise the first error with which the cluster would refuse a step. Returns a warning if a step was not checked."""
+    cluster = session.cluster
+    cluster.skipped_validation = ""
     for event in validate(plan, session, left):
-        if isinstance(event, ItemFailed):
+        if not isinstance(event, ItemFailed):
+            continue
+        # A reviewer's login often may only read, and another login will make the change.
+        if not (cluster.is_read_only and isinstance(event.error, AccessDenied)):
             raise event.error
-    warn_if_unvalidated(session.cluster)
+        cluster.skipped_validation = "validation needs the right to make the change, which this user lacks"
+    return (warning(NOT_VALIDATED, unvalidated_sentence(cluster)),) if cluster.skipped_validation else ()
 
 
 def _validate_step(number: int, step: Step, session: Session) -> Outcomes:

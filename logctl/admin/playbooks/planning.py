@@ -14,7 +14,7 @@ from itertools import accumulate
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence
-from logctl.admin.changes.executor import raise_refusal
+from logctl.admin.changes.executor import validate_plan
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved
@@ -152,7 +152,8 @@ class PlaybookPlanner:
         snapshot = observe(self._session, wants)
         plan = operation.plan(self.projection.onto(self._with_new_topics(snapshot, wants), wants))
         if validates and not self._unforeseen and not (self._projected and self.projection.affects(wants)):
-            raise_refusal(plan, self._session)
+            doubts = validate_plan(plan, self._session)
+            plan = plan._replace(warnings=(*plan.warnings, *(doubt.sentence for doubt in doubts)))
         self.projection.add(plan)
         return with_saved_deletions(plan, self._session)
 
