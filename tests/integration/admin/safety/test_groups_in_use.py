@@ -1,0 +1,47 @@
+"""A change of groups takes only the selected groups and members, and spares what is in use."""
+
+from contextlib import closing
+
+import pytest
+from confluent_kafka import Consumer
+from support.clients.librdkafka import SILENCE
+
+pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
+
+
+@pytest.fixture(autouse=True)
+def group_at_offset_one(logctl):
+    logctl.write("abcd")
+    logctl("group reset @ --topic @:0 --to-offset 1 -y")
+
+
+@pytest.mark.parametrize(("selection", "count"), [("--matching *@", 1), ("--all-groups --idle 1d", 0)])
+def test_a_deletion_takes_only_matching_or_idle_groups(logctl, selection, count):
+    logctl("group clone-offsets @ @-copy -y")
+    assert len(logctl.plan(f"group delete {selection}")["steps"]) == count
+
+
+def test_a_reset_creates_no_group_from_a_pattern(logctl):
+    assert "--matching" in logctl("group reset @* --topic @ --to-latest -y", code=1).err
+
+
+def test_an_undo_is_refused_after_a_later_commit(logctl):
+    logctl("group reset @ --all-topics --to-offset 2 -y")
+    plan_id = logctl.plan_id
+    logctl("group reset @ --all-topics --to-offset 3 -y")
+    assert "would skip or repeat records" in logctl.run(f"audit undo {plan_id} -y").err
+    assert logctl.writes == []
+
+
+def test_a_group_with_a_member_is_changed_only_by_removing_the_member(logctl):
+    settings = {"group.id": logctl.topic, "client.id": "till", "enable.auto.commit": False, "logger": SILENCE}
+    with closing(Consumer({"bootstrap.servers": logctl.bootstrap, **settings})) as consumer:
+        consumer.subscribe([logctl.topic])
+        assert consumer.poll(30).offset() == 1
+        reset = "group reset @ --topic @:0 --to-offset 2"
+        for line in reset, "group delete @", "group delete-offsets @ --topic @", "group remove-members @ til":
+            logctl(f"{line} --dry-run", code=1)
+        for line, repeated in ("group remove-members @ till", 3), (f"{reset} --remove-members", 2):
+            assert [step["risk"] for step in logctl.plan(line)["steps"]] == ["disruptive"]
+            found = logctl.consequences(line)["members-removed"]
+            assert (found["severity"], found["fields"]["repeated_at_most"]) == ("warning", repeated)

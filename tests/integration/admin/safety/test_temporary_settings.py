@@ -1,0 +1,96 @@
+"""A compaction trigger by settings and a trim of a compacted topic give the topic its own settings back."""
+
+import pytest
+from support.change_laws.operator import Crash
+
+from logctl.admin.configs.changes import alter_settings
+from logctl.admin.topics import cleaner_settings, delete_records
+from logctl.admin.topics.cleaner_settings import TEMPORARY, open_triggers
+from logctl.client.admin.configs import Entity
+from logctl.client.routing import Cluster
+from logctl.common.errors import OperationFailed
+
+pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]
+
+OWN = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.9", "retention.ms": "86400000"}
+TRIGGER = "compact trigger @ -y"
+TRIM = "topic trim @:0 --before-offset 1 -y"
+
+
+@pytest.fixture(autouse=True)
+def compacted_topic_without_trigger_request(logctl, monkeypatch):
+    """Hide the request that Apache Kafka lacks, and skip the wait for the log cleaner."""
+    offers = Cluster.offers
+    monkeypatch.setattr(Cluster, "offers", lambda cluster, api: api != "CompactPartitions" and offers(cluster, api))
+    monkeypatch.setattr(cleaner_settings, "_wait_for_cleaner", lambda *_: ())
+    logctl("config set --topic @ -y " + " ".join(map("=".join, OWN.items())))
+    logctl.write("abc")
+
+
+def kill_with_temporary_settings(logctl, line):
+    with pytest.raises(Crash):
+        logctl(line, crash_after=3)
+    assert logctl.writes[-1] == "IncrementalAlterConfigs"
+
+
+def test_a_trigger_is_disruptive_and_takes_only_the_named_partitions(logctl):
+    [step] = logctl.plan("compact trigger @ --partition 1")["steps"]
+    assert (step["risk"], step["arguments"]["places"]) == ("disruptive", [[logctl.topic, 1]])
+    assert "no partition 2" in logctl(f"{TRIGGER} --partition 2", code=1).err
+
+
+@pytest.mark.parametrize("line", [TRIGGER, TRIM])
+def test_overrides_return_and_defaults_stay_inherited(logctl, line):
+    logctl(line)
+    assert logctl.settings() == OWN
+
+
+@pytest.mark.parametrize(
+    ("line", "module", "function", "code"),
+    [(TRIGGER, cleaner_settings, "_wait_for_cleaner", 1), (TRIM, delete_records, "delete_records", 4)],
+)
+def test_settings_return_after_a_failure(logctl, monkeypatch, line, module, function, code):
+    def fail(*_):
+        raise OperationFailed("the broker has failed")
+
+    monkeypatch.setattr(module, function, fail)
+    logctl(line, code)
+    assert logctl.settings() == OWN
+
+
+@pytest.mark.parametrize("repair", ["compact restore -y", TRIGGER])
+def test_the_repair_of_a_killed_trigger_keeps_a_later_value(logctl, repair):
+    kill_with_temporary_settings(logctl, TRIGGER)
+    logctl.plan("compact restore")
+    logctl("compact restore another-topic -y")
+    assert logctl.settings() == OWN | TEMPORARY
+    logctl("config set --topic @ segment.ms=20000 -y")
+    logctl(repair)
+    assert logctl.settings() == OWN | {"segment.ms": "20000"}
+    assert logctl.plan("compact restore")["steps"] == []
+
+
+def test_a_running_trigger_belongs_to_its_cluster_and_keeps_a_value_set_meanwhile(logctl, monkeypatch):
+    def meanwhile(cluster, *arguments):
+        assert (list(open_triggers(cluster.cluster_id)), open_triggers("another")) == ([logctl.topic], {})
+        alter_settings(cluster, {Entity("topic", logctl.topic): {"segment.ms": "20000"}}, arguments[-1], False)
+        return ()
+
+    monkeypatch.setattr(cleaner_settings, "_wait_for_cleaner", meanwhile)
+    assert "the new value is kept" in logctl(TRIGGER, code=1).err
+    assert logctl.settings() == OWN | {"segment.ms": "20000"}
+
+
+def test_a_trigger_that_leaves_old_records_fails(logctl):
+    logctl("config set --topic @ min.compaction.lag.ms=1d -y")
+    logctl.write("aa")
+    assert "old records remain in partition 0" in logctl(TRIGGER, code=1).err
+
+
+def test_a_killed_trim_leaves_no_retention_limit_and_its_repair_keeps_a_later_value(logctl):
+    kill_with_temporary_settings(logctl, TRIM)
+    unlimited = {"cleanup.policy": "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
+    assert logctl.settings() == OWN | unlimited
+    logctl("config set --topic @ retention.bytes=5000000 -y")
+    logctl(TRIM)
+    assert logctl.settings() == OWN | {"retention.bytes": "5000000"}

@@ -1,0 +1,48 @@
+"""The risk of added partitions, and the rules of compaction triggers."""
+
+import pytest
+
+from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
+from logctl.admin.topics.changes import AddPartitions
+from logctl.admin.topics.cleaner_settings import LogSizes, OpenTrigger, operator_settings, refuse_running
+from logctl.common.errors import Declined, OperationFailed
+
+
+def growth(name, leaving=None):
+    topic = Topic(name, bytes(16), False, (Partition(0, 1, 0, (1, 2), (1, 2), ()),), leaving=leaving)
+    return AddPartitions(name, 2).plan(Snapshot(topics={name: topic}))
+
+
+@pytest.mark.parametrize(
+    "name", ["__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"]
+)
+def test_growth_is_destructive_where_brokers_find_state_by_the_partition_count(name):
+    assert (growth(name).risk, growth("orders").risk) == (Risk.DESTRUCTIVE, Risk.DISRUPTIVE)
+
+
+def test_growth_is_refused_while_the_first_partition_moves():
+    with pytest.raises(OperationFailed, match="being moved"):
+        growth("orders", leaving={0: (2,)})
+
+
+@pytest.mark.parametrize(("now", "restored"), [("10000", "5"), ("20000", "20000"), (None, None)])
+def test_only_the_temporary_value_of_a_killed_trigger_is_replaced(now, restored):
+    killed = OpenTrigger("plan", {"segment.ms": "5"}, None)
+    assert operator_settings({"segment.ms": now}, killed)["segment.ms"] == restored
+
+
+def test_only_a_running_trigger_of_the_same_topic_refuses_another():
+    triggers = {"running": OpenTrigger("plan", {}, 42), "killed": OpenTrigger("plan", {}, None)}
+    refuse_running(triggers, ["killed", "other"])
+    with pytest.raises(Declined):
+        refuse_running(triggers, ["other", "running"])
+
+
+@pytest.mark.parametrize(
+    ("samples", "progress"), [([10, 8, 6], [False, True, True]), ([12, 8, 9, 7], [False, True, False, False])]
+)
+def test_steady_writes_cannot_prolong_the_temporary_settings(samples, progress):
+    sizes = LogSizes({("orders", 0): 10})
+    assert [sizes.update({("orders", 0): size}) for size in samples] == progress
+    assert (sizes.has_shrunk("orders"), sizes.has_shrunk("prices")) == (True, False)
