@@ -10,6 +10,7 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.automatic_rates import is_automatic_setting
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -76,6 +77,8 @@ def agrees(seen: State, wanted: State, types: Types = MappingProxyType({})) -> b
 
 
 def _same(key: str, actual: Any, value: Any, types: Types) -> bool:
+    if is_automatic_setting(key, actual) and is_automatic_setting(key, value):
+        return True  # a move adjusts its rate every few seconds, also while the operator reads a preview
     if isinstance(actual, str) and isinstance(value, str) and key in types:
         return actual == HIDDEN or same_value(key, types[key], actual, value)
     if isinstance(actual, str) and isinstance(value, str) and HIDDEN in actual:

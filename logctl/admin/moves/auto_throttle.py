@@ -3,8 +3,7 @@
 Strain is read over the protocol, without writing to any topic: a replica has left an in-sync set, or a broker of the
 move answers much later than before the move. That request waits in the same queues as produce requests do.
 
-An operator's rate ends the adjustment. The brokers' settings are all that machines, tools and resumed runs share, so
-the rate itself shows its origin: an automatic rate is one byte more than a whole number of KiB.
+An operator's rate ends the adjustment. `changes/automatic_rates.py` recognises such a rate.
 """
 
 from __future__ import annotations
@@ -14,6 +13,7 @@ from collections.abc import Sequence
 from statistics import median
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.automatic_rates import LEAST_BYTES_PER_S
 from logctl.admin.changes.snapshot import topics_of
 from logctl.client.admin.cluster import probe_brokers
 from logctl.client.admin.partitions import under_way
@@ -25,7 +25,6 @@ _LATENCY_FACTOR: Final = 3
 _HARMLESS_LATENCY_MS: Final = 50
 _PROBES: Final = 5
 _PROBE_TIMEOUT_S: Final = 1.0
-_HEADROOM_BYTES_PER_S: Final = 1 << 20
 
 
 class ClusterStrain(NamedTuple):
@@ -44,17 +43,8 @@ def next_rate(rate: int, used: float, ingress: int, calm: ClusterStrain, now: Cl
     return max(rate, lowest_rate(ingress))
 
 
-def as_automatic(bytes_per_s: int) -> int:
-    """Round a rate up to the next rate that is recognised as automatic."""
-    return bytes_per_s + (1 - bytes_per_s) % 1024
-
-
-def is_automatic(bytes_per_s: int) -> bool:
-    return bytes_per_s > _HEADROOM_BYTES_PER_S and bytes_per_s == as_automatic(bytes_per_s)
-
-
 def lowest_rate(ingress_bytes_per_s: int) -> int:
-    return ingress_bytes_per_s * 5 // 4 + _HEADROOM_BYTES_PER_S
+    return ingress_bytes_per_s * 5 // 4 + LEAST_BYTES_PER_S
 
 
 def measure_strain(cluster: Cluster, brokers: Sequence[int], deadline: Deadline) -> ClusterStrain:

@@ -19,6 +19,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.automatic_rates import as_automatic, is_automatic
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, RESTORE_THROTTLES, Change, Plan, Step, Undo
@@ -26,7 +27,6 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
-from logctl.admin.moves.auto_throttle import as_automatic, is_automatic
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from logctl.admin.changes.automatic_rates import is_automatic
 from logctl.admin.changes.operation import Operation, Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
-from logctl.admin.moves.auto_throttle import is_automatic
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,

@@ -5,6 +5,7 @@ import itertools
 import pytest
 from support.sessions import session_of
 
+from logctl.admin.changes.state_check import agrees
 from logctl.admin.moves import owned_throttles
 from logctl.admin.moves.owned_throttles import ThrottleClaim, WaveThrottle, set_throttles
 from logctl.admin.moves.throttles import RATES
@@ -83,3 +84,8 @@ def test_a_changed_rate_replaces_a_fixed_throttle_unless_a_higher_rate_was_resto
     brokers[0].update(dict.fromkeys(RATES, str(found * MIB)))
     begin_wave(False, str(before * MIB))
     assert rates_mib(brokers) == [kept] * 4
+
+
+@pytest.mark.parametrize(("now", "is_unchanged"), [("15728641", True), ("15728640", False), (None, False)])
+def test_only_an_automatic_adjustment_leaves_a_previewed_change_valid(now, is_unchanged):
+    assert agrees({"configs": {RATES[0]: now}}, {"configs": {RATES[0]: "10485761"}}) == is_unchanged
