@@ -101,7 +101,7 @@ class ForeignTopics:
         if "deletionTimestamp" in metadata:
             reasons.append("the resource has a deletionTimestamp")
         if reasons:
-            self._omit(resource, f"topic {name} is skipped: {reasons[0]}")
+            self._omit(resource, f"this declaration of topic {name} is skipped: {reasons[0]}")
             return DeclaredTopic(name, is_skipped=True)
         return DeclaredTopic(name, _count(spec, "partitions"), _count(spec, "replicas"), _settings(spec, "config"))
 

@@ -142,6 +142,7 @@ class ApplyState(NamedTuple):
     def _whole(self, plans: list[Plan], parts: list[KindPlan], snapshot: Snapshot) -> Plan:
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
         unverified = [sentence for part in parts for sentence in part.unverified]
+        unverified += _uncompared_settings(self.declared, snapshot) if self.delete else ()
         steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
         return Plan(
             "make the cluster match the resources declared in the state files of "
@@ -160,6 +161,13 @@ class ApplyState(NamedTuple):
             merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
             tuple(line for plan in plans for line in plan.summary),
         )
+
+
+def _uncompared_settings(declared: Declared, snapshot: Snapshot) -> Iterator[str]:
+    """Yield a warning for the topics that have settings of their own, but are declared without `configs`."""
+    topics = [snapshot.topics.get(wanted.name) for wanted, _ in _declared_topics(declared) if wanted.configs is None]
+    if names := [topic.name for topic in topics if topic and set(topic.configs or ()).difference(OF_A_MOVE)]:
+        yield f"the settings of {listed(names)} are neither compared nor removed: declare `configs`, or `configs: {{}}`"
 
 
 def _unchanged_note(undeclared: Sequence[str], unverified: Sequence[str]) -> str:

@@ -299,6 +299,13 @@ def test_an_existing_credential_is_set_or_reported(fields, set_passwords, iterat
     assert "matches" not in "".join(plan.notes)
 
 
+def test_the_drift_check_names_settings_that_it_does_not_compare() -> None:
+    declared = state("owner: a\ntopics: [{name: a}, {name: b}]")._replace(delete=True)
+    plan = declared.plan(seen(topic("a", configs={"segment.ms": "9"}), topic("b")))
+    assert any(warning.startswith("the settings of a are") for warning in plan.warnings)
+    assert "matches" not in "".join(plan.notes)
+
+
 def test_an_undeclared_setting_is_no_match() -> None:
     plan = state("owner: a\ntopics: [{name: a, configs: {}}]").plan(seen(topic("a", configs={"segment.ms": "9"})))
     assert plan.notes == ("the cluster has 1 undeclared item, which only --delete removes",)
