@@ -40,6 +40,8 @@ class _Comparison(NamedTuple):
 
     @property
     def unlike_types(self) -> tuple[str, str] | None:
+        if {self.left, self.right} & {"''", '""'}:  # asks whether a value was given
+            return None
         left, right = self.left_shape, self.right_shape
         while isinstance(left, list) and isinstance(right, list):
             left, right = left[0], right[0]

@@ -80,6 +80,8 @@ FORM_TYPES: Final[Mapping[str, type]] = {
 def parameter_shape(parameter: PlaybookParameter) -> Shape:
     """Return the type that expressions see."""
     is_list = parameter.type == "list"
+    if is_list and parameter.default == []:
+        return [None]  # any comparison with an empty list is right, and the run checks the entries that are given
     shape = shape_of_hint(FORM_TYPES.get(parameter.items if is_list else parameter.type, str))
     return [shape] if is_list else shape
 

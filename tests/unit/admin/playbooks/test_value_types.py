@@ -90,3 +90,11 @@ def test_a_run_checks_the_types_of_its_values():
     assert PlaybookVariables({"t": {"a": "b"}}).truth(expression("!has(t.size) || t.size == 1"), None)
     with pytest.raises(FaultyExpression, match="compares text with a number"):
         variables.truth(expression("rows.all(r, r.id != 1)"), None)
+
+
+def test_an_empty_list_and_empty_text_may_be_compared_with_numbers():
+    playbook("type: list, default: []", 'check: "brokers.all(b, !(b.id in p))"')
+    playbook("type: integer", "check: p != ''")
+    assert not PlaybookVariables({"p": []}).truth(expression("1 in p"), None)
+    with pytest.raises(FaultyExpression):
+        PlaybookVariables({"p": ["1"]}).truth(expression("1 in p"), None)
