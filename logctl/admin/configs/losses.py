@@ -27,6 +27,7 @@ _DEFAULTS: Final = {"retention.ms": "604800000", "retention.bytes": "-1", _POLIC
 
 _PREFIXES: Final = {"topic": "", "broker": "log.", "all": "log."}
 _SLOWER_UNITS: Final = {"log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
+_ROLL_UNITS: Final = {"log.roll.hours": 3_600_000, "log.roll.jitter.hours": 3_600_000}
 """Retention in other units, in milliseconds. They hold where log.retention.ms is not set."""
 
 
@@ -73,7 +74,7 @@ def inherited(config: Config) -> str | None:
 
 
 def _converted(layer: Layer) -> str | None:
-    factor = _SLOWER_UNITS.get(layer.name)
+    factor = (_SLOWER_UNITS | _ROLL_UNITS).get(layer.name)
     return layer.value if factor is None else _times(layer.value, factor)
 
 

@@ -47,7 +47,11 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
         by_numbers.setdefault((factor, minimum), []).append(topic)
     for (factor, minimum), topics in by_numbers.items():
         is_harmful = minimum > factor or factor == minimum > 1
-        if is_harmful or len(session.cluster.brokers) > 1:
+        brokers = len(session.cluster.brokers)
+        if created and factor > brokers and description_of(session.cluster, session.deadline).is_standard:
+            message = f"{listed(topics)} would have {factor} replicas, but only {counted(brokers, 'running broker')}"
+            yield warning("too-few-brokers", message, topics=topics, replication_factor=factor, brokers=brokers)
+        elif is_harmful or brokers > 1:
             yield Consequence(
                 "write-tolerance",
                 Severity.WARNING if is_harmful else Severity.NOTE,

@@ -31,16 +31,20 @@ from logctl.admin.groups.operations import moving
 from logctl.admin.groups.whole_topics import START_SETTING
 from logctl.admin.plugins import hooks
 from logctl.admin.runner import check_rules
+from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS, Group
+from logctl.client.admin.groups import group_operations
 from logctl.client.admin.offsets import alter_offsets
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
+from logctl.security.acl import AclOperation
 
 _TRANSACTIONAL_PREFIX: Final = "logctl-offsets-"
 _TRANSACTION_TIMEOUT_MS: Final = 10_000
+_RIGHTS_S: Final = 1.0
 _PATIENCE_S: Final = 5.0
 
 
@@ -110,7 +114,16 @@ def _obstacle(session: Session, growth: TopicGrowth, group: Group) -> str:
         check_rules(session.overriding(None), Plan("", (change,), (step,), cluster_id=session.cluster.cluster_id))
     except Declined:
         return "protected by the site's rules"
-    return ""
+    return "" if _may_commit(session, group.name, growth.topic) else "this user lacks Read on the group or the topic"
+
+
+def _may_commit(session: Session, group: str, topic: str) -> bool:
+    """Return False if the brokers report that the user may not commit the group's offsets in the topic."""
+    cluster, deadline = session.cluster, session.deadline.at_most(_RIGHTS_S)
+    with suppress(LogctlError):
+        rights = *topic_operations(cluster, [topic], deadline).values(), group_operations(cluster, group, deadline)
+        return all(bits <= 0 or bits & 1 << AclOperation.READ for bits in rights)
+    return True
 
 
 class GroupStarter:
