@@ -121,7 +121,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_
     shows the plan's title, which then replaces a single step with the same words."""
     more = None if verbose else hint
     changes = [change for change in plan.changes if _has_visible_states(change)]
-    tables = [*tables_of(changes), *step_tables(plan)]
+    tables = [*tables_of(changes, plan.title), *step_tables(plan)]
     verdict = verdict_of(plan) if plan.steps else ""
     if not verbose and len(plan.steps) > 1 and all(step.action == "group.delete" for step in plan.steps):
         tables.append(deleted_groups(plan))
@@ -228,7 +228,7 @@ def service_lines(plan: Plan) -> list[str]:
 
 def history_text(changes: Sequence[Change], draw: DrawTable) -> str:
     """Return the changes of a past plan: the offsets of groups as a table, and the raw difference of the others."""
-    tables = tables_of(change for change in changes if change.resource.kind == "group")
+    tables = tables_of([change for change in changes if change.resource.kind == "group"])
     tabled = {change.resource for table in tables for change in table.covers}
     text = lines_text(_difference_lines(change for change in changes if change.resource not in tabled))
     return text + "".join(draw(table.columns, table.rows) for table in tables)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from operator import itemgetter
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.operation import Change, Plan
@@ -30,13 +30,10 @@ class PreviewTable(NamedTuple):
     notes: tuple[str, ...] = ()
 
 
-def tables_of(changes: Iterable[Change]) -> list[PreviewTable]:
-    """Return the tables that have rows for these changes."""
-    by_table: dict[Callable[[Sequence[Change]], PreviewTable], list[Change]] = {}
-    for change in changes:
-        if make := _settings if (change.after or {}).get("configs") else _TABLES.get(change.resource.kind):
-            by_table.setdefault(make, []).append(change)
-    return [table for make, members in by_table.items() if (table := make(members)).rows]
+def tables_of(changes: Sequence[Change], title: str = "") -> list[PreviewTable]:
+    """Return the tables that have rows for these changes. A table need not repeat a name of the plan's `title`."""
+    tables = _settings(changes, title), _positions([change for change in changes if change.resource.kind == "group"])
+    return [table for table in tables if table.rows]
 
 
 def step_tables(plan: Plan) -> list[PreviewTable]:
@@ -85,7 +82,7 @@ def _position(group: str, place: str, current: object, new: object) -> dict[str,
     return {"group": group, "topic": topic, "partition": partition, "current": current, "new": new, "delta": delta}
 
 
-def _settings(changes: Sequence[Change]) -> PreviewTable:
+def _settings(changes: Sequence[Change], title: str) -> PreviewTable:
     """Return a row for each setting that gets another value, in readable units."""
     rows, covered = [], []
     for change in changes:
@@ -98,7 +95,8 @@ def _settings(changes: Sequence[Change]) -> PreviewTable:
             current, new = _readable_pair(setting, old.get(setting), value, f"({unset_value_term(kind)})")
             current = None if change.before is None else current
             rows.append({"resource": subject, "setting": setting, "current": current, "new": new})
-    titles = ["resource", "setting"] if len(covered) > 1 else ["setting"]
+    is_named = len(covered) == 1 and set(covered[0].resource.name.split()) <= set(title.split())
+    titles = ["setting"] if is_named else ["resource", "setting"]
     if any(row["current"] for row in rows):
         titles.append("current")
     return PreviewTable(_columns([*titles, "new"]), rows, covered, keeps_rows=True)
@@ -108,6 +106,3 @@ def _readable_pair(setting: str, old: str | None, new: str | None, unset: str) -
     """Return both values with units, or as they are where rounding would make them look equal."""
     texts = [unset if value is None else readable_value(setting, str(value)) or value or "''" for value in (old, new)]
     return (old, new) if texts[0] == texts[1] else (texts[0], texts[1])
-
-
-_TABLES: Final[Mapping[str, Callable[[Sequence[Change]], PreviewTable]]] = {"group": _positions}
