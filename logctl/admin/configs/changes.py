@@ -18,7 +18,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.listing import LIST_HINT
 from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warnings
-from logctl.admin.configs.losses import inherited, keeping, losses
+from logctl.admin.configs.losses import as_cluster_wide, inherited, keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import (
@@ -99,8 +99,8 @@ class ChangeSettings(NamedTuple):
         missing = [entity.name for entity in self.entities if entity not in snapshot.settings]
         if missing:
             raise unknown_topics(missing, snapshot.names)
-        names = tuple(config.name for config in settings_known(snapshot, OF_BROKERS))
-        parts = [_Part(entity, self.changes, snapshot.settings[entity], names) for entity in self.entities]
+        of_a_broker = settings_known(snapshot, OF_BROKERS)
+        parts = [_Part(entity, self.changes, snapshot.settings[entity], of_a_broker) for entity in self.entities]
         for part in parts:
             part.refuse_typos()
         title = f"change settings of {self._named()}"
@@ -119,16 +119,18 @@ class ChangeSettings(NamedTuple):
 
 
 class _Part:
-    """What the edits come to on one entity: `needed` are those that change something. `names`: settings that it can
-    have besides those in `configs`."""
+    """What the edits come to on one entity: `needed` are those that change something. `of_a_broker`: the settings of
+    any one broker, which show the cluster-wide settings that are not in `configs`."""
 
     def __init__(
-        self, entity: Entity, edits: Mapping[str, Edit], configs: Iterable[Config], names: Iterable[str] = ()
+        self, entity: Entity, edits: Mapping[str, Edit], configs: Iterable[Config], of_a_broker: Iterable[Config] = ()
     ) -> None:
         self.entity = entity
         self.edits = edits
         self.known = {config.name: config for config in configs}
-        self.names = {*self.known, *(names if entity == ALL_BROKERS else ())}
+        defaults = map(as_cluster_wide, of_a_broker if entity == ALL_BROKERS else ())
+        self._effective = self.known | {config.name: config for config in defaults}
+        self.names = set(self._effective)
         self.needed = {name: edit for name, edit in edits.items() if not self._is_so(name, edit)}
 
     def _is_so(self, name: str, edit: Edit) -> bool:
@@ -278,7 +280,9 @@ class _Part:
     @cached_property
     def losses(self) -> list[str]:
         """Records that go for good."""
-        return losses(self.entity, keeping(self.entity, self.known, {}), keeping(self.entity, self.known, self._texts))
+        return losses(
+            self.entity, keeping(self.entity, self._effective, {}), keeping(self.entity, self._effective, self._texts)
+        )
 
     @property
     def risk(self) -> Risk:
@@ -287,7 +291,7 @@ class _Part:
     @property
     def risk_of_undoing(self) -> Risk:
         """To put a longer retention back to a shorter one deletes records as well."""
-        now, then = keeping(self.entity, self.known, {}), keeping(self.entity, self.known, self._texts)
+        now, then = keeping(self.entity, self._effective, {}), keeping(self.entity, self._effective, self._texts)
         return _risk(losses(self.entity, then, now), self.restored() or {})
 
 

@@ -27,8 +27,8 @@ _DEFAULTS: Final = {"retention.ms": "604800000", "retention.bytes": "-1", _POLIC
 
 _PREFIXES: Final = {"topic": "", "broker": "log.", "all": "log."}
 _SLOWER_UNITS: Final = {"log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
-_ROLL_UNITS: Final = {"log.roll.hours": 3_600_000, "log.roll.jitter.hours": 3_600_000}
 """Retention in other units, in milliseconds. They hold where log.retention.ms is not set."""
+_ROLL_UNITS: Final = {"log.roll.hours": 3_600_000, "log.roll.jitter.hours": 3_600_000}
 
 
 class Retention(NamedTuple):
@@ -71,6 +71,14 @@ def inherited(config: Config) -> str | None:
     """The value after the setting is removed from its entity; None if the cluster does not report it."""
     below = config.layers[1:] if config.is_set else config.layers
     return next((_converted(layer) for layer in below if layer.value is not None), None)
+
+
+def as_cluster_wide(config: Config) -> Config:
+    """Return a broker's setting without the value that is set on that broker alone."""
+    layers = tuple(layer for layer in config.layers if layer.source != "broker")
+    shared = config._replace(layers=layers, is_set=False)
+    value = inherited(shared) if config.layers else config.value
+    return shared._replace(value=value, is_set=any(layer.source == "all brokers" for layer in layers))
 
 
 def _converted(layer: Layer) -> str | None:

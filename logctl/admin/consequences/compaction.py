@@ -7,6 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.configs.losses import inherited
 from logctl.admin.consequences.readers import GroupPositions, groups_text
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
@@ -16,7 +17,7 @@ from logctl.admin.topics.compaction import compaction_status
 from logctl.admin.topics.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.configs import topic_configs
+from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition, by_topic, list_offsets, ranges
 
@@ -43,10 +44,13 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
         return
     cluster, positions = session.cluster, GroupPositions(session, topics[:_TOPICS_ASSESSED])
     metadata = cluster.refresh(session.deadline, topics[:_TOPICS_ASSESSED])
-    described, _ = topic_configs(cluster, topics[:_TOPICS_ASSESSED], session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE])
+    entities = [Entity("topic", topic) for topic in topics[:_TOPICS_ASSESSED]]
+    described = describe_each(cluster, entities, session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE]).answers
     for topic in metadata.topics:
-        present = {entry.name: entry.value for entry in described.get(topic.name, ()) if entry.value is not None}
-        settings = present | {name: value for name, value in changed.get(topic.name, {}).items() if value is not None}
+        configs, edits = described.get(Entity("topic", topic.name), ()), changed.get(topic.name, {})
+        present = {config.name: config.value for config in configs if config.value is not None}
+        new = {config.name: edits[config.name] or inherited(config) for config in configs if config.name in edits}
+        settings = present | {name: value for name, value in new.items() if value is not None}
         if not present or "compact" not in settings.get(_POLICY, ""):
             continue
         partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]

@@ -10,6 +10,7 @@ from support.clients.librdkafka import SILENCE
 from support.clusters.node import running_node
 
 SETTINGS = {
+    "log.retention.hours": "240",
     "offsets.topic.num.partitions": "1",
     "group.initial.rebalance.delay.ms": "0",
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -21,3 +21,23 @@ def test_more_replicas_than_brokers_are_named_without_the_clusters_validation(lo
 def test_a_default_in_hours_is_converted(logctl):
     logctl("config set --topic @ segment.ms=1h")
     assert "segment.ms is 7 d" in logctl("config unset --topic @ segment.ms --dry-run").out
+
+
+@pytest.mark.parametrize(("retention", "risk"), [("9d", "destructive"), ("11d", "safe")])
+def test_a_cluster_wide_retention_is_compared_with_the_ten_days_of_the_brokers_file(logctl, retention, risk):
+    [step] = logctl.plan(f"config set --broker-defaults log.retention.ms={retention}")["steps"]
+    assert step["risk"] == risk
+
+
+def test_an_unset_tombstone_age_is_judged_by_the_inherited_day(logctl):
+    logctl.write("a" * 30)
+    logctl("config set --topic @ cleanup.policy=compact delete.retention.ms=7d -y")
+    logctl("group reset @ --topic @:0 --to-offset 1 -y")
+    assert "tombstones-missed" in logctl.consequences("config unset --topic @ delete.retention.ms")
+
+
+def test_the_plan_of_a_state_file_names_the_only_topic_that_changes(logctl, tmp_path):
+    (file := tmp_path / "a.yaml").write_text(
+        f"owner: a\ntopics: [{{name: {logctl.topic}, configs: {{segment.ms: 1h}}}}]"
+    )
+    assert logctl.topic in logctl(f"state plan {file}").out

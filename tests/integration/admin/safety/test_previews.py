@@ -74,7 +74,7 @@ def test_a_trim_that_selects_no_record_has_no_step(logctl, line):
 @pytest.mark.parametrize(
     ("line", "risk"),
     [
-        (f"{SET} retention.ms=7d", "safe"),
+        (f"{SET} retention.ms=10d", "safe"),
         (f"{SET} retention.ms=-1", "safe"),
         (f"{SET} retention.ms=0", "destructive"),
         (COMPACT, "destructive"),

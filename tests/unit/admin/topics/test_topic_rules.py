@@ -293,7 +293,7 @@ def test_a_min_isr_without_a_spare_replica_is_a_warning(monkeypatch, factor, min
     answer(monkeypatch, topics, description_of=Mock(topic_setting=lambda _: Mock(obstacle="")))
     creation = CreateTopic("a", 1, factor, {MIN_ISR: minimum} if minimum else {}).plan(snapshot())
     for plan in (creation, changed(MIN_ISR, a=("9", minimum))):
-        [row] = topics.of_write_tolerance(plan, Mock(cluster=Mock(brokers=[1, 2])))
+        [row] = topics.of_write_tolerance(plan, Mock(cluster=Mock(brokers=[1, 2, 3])))
         assert (row.severity.name, text in row.message) == (severity, True)
 
 
