@@ -47,7 +47,6 @@ def allowed(index: AclIndex, principal: str, address: str, kind: str, name: str)
     return operations | {operation for operation in by_cluster if decide(operation, "cluster", CLUSTER_NAME).allowed}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("default", [False, True, None])
 def test_each_changed_decision_is_stated_exactly_once(default):
     for seed in range(60):
