@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 from support.sessions import session_of
 
+from logctl.client.admin.configs import Config, Layer
 from logctl.client.deadline import Deadline
 
 
@@ -19,3 +20,9 @@ def fix_results(monkeypatch, owner, **results):
 def offline_session(timeout_s=30, **cluster):
     """Return a session whose cluster is a mock with these attributes."""
     return session_of(Mock(**cluster), Deadline(timeout_s))
+
+
+def setting(name, own=None, default=None):
+    """Return a setting as a broker describes it."""
+    layers = (*([Layer(name, own, "topic")] if own else []), Layer(name, default, "default"))
+    return Config(name, own or default, layers[0].source, bool(own), False, False, "unknown", None, layers)

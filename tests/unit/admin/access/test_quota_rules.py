@@ -3,7 +3,7 @@
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.answers import answer
+from support.fakes.fixed_results import fix_results
 
 from logctl.admin.access.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject, parse_limit, parts_of
 from logctl.admin.changes.operation import Risk
@@ -88,8 +88,8 @@ def assess(monkeypatch):
 
     def assess(wanted, stored=None, unmeasured=(), is_logctl=False):
         stored = stored or {}
-        answer(monkeypatch, quotas, list_quotas=[Quota(*item) for item in stored.items()], unknown_users=[])
-        answer(
+        fix_results(monkeypatch, quotas, list_quotas=[Quota(*item) for item in stored.items()], unknown_users=[])
+        fix_results(
             monkeypatch,
             quota_check,
             read_quota_settings=Mock(is_anonymous=False, window_s=10),

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock, call
 
 import pytest
-from support.fakes.answers import answer, setting
+from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 
 from logctl.admin.changes.events import Remains
@@ -77,12 +77,12 @@ def journalled(before=OWN, state="started", **fields):
     ],
 )
 def test_a_trigger_is_open_from_its_start_until_the_settings_are_back(monkeypatch, records, trigger):
-    answer(monkeypatch, cleaner_settings, Journal=None, read_history=Mock(records=records))
+    fix_results(monkeypatch, cleaner_settings, Journal=None, read_history=Mock(records=records))
     assert cleaner_settings.open_triggers("here").get("a") == trigger
 
 
 def test_a_restore_leaves_running_triggers_and_other_topics_alone(monkeypatch, session):
-    answer(monkeypatch, cleaner_settings, open_triggers={"a": KILLED, "b": RUNNING, "c": KILLED})
+    fix_results(monkeypatch, cleaner_settings, open_triggers={"a": KILLED, "b": RUNNING, "c": KILLED})
     assert list(RestoreCleaning().resolve(session).triggers) == ["a", "c"]
     assert list(RestoreCleaning(("c",)).resolve(session).triggers) == ["c"]
     with pytest.raises(Declined):
@@ -103,7 +103,7 @@ def test_a_restore_sends_all_values_and_closes_only_the_restored_triggers(monkey
     journal, change = [], Mock(return_value={A: DENIED, B: None})
     described = Mock(answers={A: [], B: [setting(RATIO, "0.9")]}, missing={Entity("topic", "c"): DENIED})
     triggers = dict.fromkeys("abc", KILLED)
-    answer(monkeypatch, cleaner_settings, Journal=journal, describe_each=described, open_triggers=triggers)
+    fix_results(monkeypatch, cleaner_settings, Journal=journal, describe_each=described, open_triggers=triggers)
     monkeypatch.setattr(cleaner_settings, "change_settings", change)
     outcomes = cleaner_settings.restore(session, {"before": dict.fromkeys("abc", OWN)}, False)
     assert outcomes == {A: DENIED, B: None, ("topic", "c"): DENIED}
@@ -125,7 +125,7 @@ def test_a_restore_sends_all_values_and_closes_only_the_restored_triggers(monkey
 def test_an_obstacle_in_any_topic_refuses_the_trigger(monkeypatch, session, state, reason):
     policies = {A: "compact,delete", B: state.get("policy", "compact")}
     answers = {entity: [setting("cleanup.policy", None, policy)] for entity, policy in policies.items()}
-    answer(
+    fix_results(
         monkeypatch,
         compaction,
         _existing=["a", "b"],
@@ -143,7 +143,7 @@ def test_a_trigger_needs_both_settings_and_the_sizes(monkeypatch, lacking):
     def fact(name, *_):
         return Mock(obstacle="lacking" if name == lacking else "")
 
-    answer(monkeypatch, cleaner_settings, description_of=Mock(topic_setting=fact, fact=fact))
+    fix_results(monkeypatch, cleaner_settings, description_of=Mock(topic_setting=fact, fact=fact))
     assert cleaner_settings.trigger_support(None, ["a"], None).obstacle
 
 
@@ -171,7 +171,7 @@ def test_temporary_values_without_a_journal_entry_stay_with_a_warning():
 def test_a_trigger_by_settings_reports_each_topic(monkeypatch, session, state, failed, remains, marked):
     """Only topic a shrinks, and only in the second round of the log cleaner."""
     written, shrinks_s = [], SimulatedDeadline.now_s + 29
-    answer(
+    fix_results(
         monkeypatch,
         cleaner_settings,
         _backoff_s=state.get("backoff_s", 15),
@@ -214,7 +214,7 @@ def test_a_trigger_by_request_must_reach_the_end_offset(monkeypatch, session, re
     entry = SimpleNamespace(error_code=state.get("code", 0), error_message=None, end_offset=10)
     replicas = [CompactedReplica(A0, 1, True, "cleaning", 9, first_dirty_offset=9)._replace(**replica)]
     gathered = Mock(answers={(1, A0): entry}, missing=state.get("missing", {}))
-    answer(monkeypatch, compaction, compact_partitions=gathered, _reported=Mock(replicas=replicas))
+    fix_results(monkeypatch, compaction, compact_partitions=gathered, _reported=Mock(replicas=replicas))
     monkeypatch.setattr(compaction, "leader_sizes", Mock(side_effect=[{A0: 9}, {A0: state.get("size", 9)}]))
     arguments = {"places": [A0], "waits": True}
     assert compaction.trigger(session, arguments, True) == {}

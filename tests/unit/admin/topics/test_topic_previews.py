@@ -4,7 +4,7 @@ from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.answers import answer, setting
+from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 from unit.admin.topics.test_topic_rules import BYTES, MS, POLICY, TIERED, changed
 from unit.admin.topics.test_trim_plans import snapshot as logs
@@ -46,7 +46,7 @@ def destructive(name, **pairs):
     ],
 )
 def test_a_retention_estimate_covers_the_whole_log_or_is_unknown(monkeypatch, name, limit, remote_bytes, records):
-    answer(
+    fix_results(
         monkeypatch,
         retention,
         one_reading=nullcontext(),
@@ -74,7 +74,7 @@ def test_disabled_tiering_is_a_warning_unless_no_record_is_only_remote(monkeypat
         for count, at in ((0, 1), (records, None))
     ]
     tier = retention.TopicTier(**dict.fromkeys(retention.TopicTier._fields) | {"name": "a", "partitions": partitions})
-    answer(monkeypatch, retention, tier_status=Mock(topics={"a": tier}), GroupPositions=NO_READERS)
+    fix_results(monkeypatch, retention, tier_status=Mock(topics={"a": tier}), GroupPositions=NO_READERS)
     loss, doubt = retention.of_disabled_tiering(changed(TIERED, a=("true", switch)), Mock())
     assert (loss.severity.name, loss.fields["records"], doubt.kind) == (severity, records, "unknown")
 
@@ -83,7 +83,7 @@ def test_disabled_tiering_is_a_warning_unless_no_record_is_only_remote(monkeypat
 def test_any_use_of_a_deleted_topic_is_a_warning(monkeypatch, use):
     unread = Unread({"billing": UnreadCount(1)} if use == "unread" else {}, "")
     readers = [Mock(is_running=False, members=0), Mock(is_running=use == "running", members=0)]
-    answer(
+    fix_results(
         monkeypatch,
         deletions,
         GroupPositions=Mock(of_topic=lambda _: {}, readers=lambda _: readers, unread_in=lambda *_: unread),

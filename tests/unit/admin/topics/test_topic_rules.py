@@ -4,7 +4,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-from support.fakes.answers import answer, setting
+from support.fakes.fixed_results import fix_results, setting
 from unit.admin.topics.test_topic_plans import snapshot, topic
 from unit.admin.topics.test_trim_plans import snapshot as logs
 
@@ -186,7 +186,7 @@ def test_a_deletion_spares_a_new_topic_of_the_same_name():
 
 def test_a_deleted_topic_that_exists_again_is_reported(monkeypatch):
     plan = DeleteTopics(("a", "b")).plan(snapshot(topic("a"), topic("b")))
-    answer(monkeypatch, recreation, observe_topics=snapshot(topic("a"), topic("new")._replace(name="b")))
+    fix_results(monkeypatch, recreation, observe_topics=snapshot(topic("a"), topic("new")._replace(name="b")))
     [event] = recreation.check_deleted_topics(plan, Mock())
     assert event.consequence.fields == {"topic": "b"}
 
@@ -195,7 +195,7 @@ def test_a_deleted_topic_that_exists_again_is_reported(monkeypatch):
 @pytest.mark.parametrize("state", ["copying", "finished", "deleting"])
 def test_remote_metadata_with_any_segment_cannot_be_deleted(monkeypatch, state, dry):
     segments = SimpleNamespace(**{"copying": [], "finished": [], "deleting": [], state: ["segment"]})
-    answer(monkeypatch, tier_metadata, MetadataFollower=Mock(catalogue={0: segments}))
+    fix_results(monkeypatch, tier_metadata, MetadataFollower=Mock(catalogue={0: segments}))
     [error] = changes.delete(Mock(), {"name": "__remote_log_metadata"}, dry).values()
     assert "still lists 1 remote segment" in error.message
 
@@ -212,7 +212,7 @@ def test_remote_metadata_with_any_segment_cannot_be_deleted(monkeypatch, state, 
     ],
 )
 def test_a_repeated_creation_claims_only_an_identical_topic(monkeypatch, found, outcome):
-    answer(monkeypatch, repeated_creation, observe_topics=snapshot(found))
+    fix_results(monkeypatch, repeated_creation, observe_topics=snapshot(found))
     creation = TopicCreation("a", 1, 1, {MS: "1"})
     [error] = repeated_creation.settle_creation(None, creation, OperationFailed("exists"), Deadline(9)).values()
     assert type(error) is outcome
@@ -250,7 +250,7 @@ def test_a_replica_on_a_failed_disk_is_no_candidate():
 @pytest.mark.parametrize(("isr", "elr", "stopped"), [((2,), None, [2]), ((), (3,), [3]), ((), (), [2, 3])])
 def test_an_unclean_election_names_the_brokers_with_all_records(monkeypatch, isr, elr, stopped):
     seen = leaderless(Partition(0, None, 0, (1, 2, 3), isr, (), elr), Partition(1, None, 0, (1, 4), (4,), ()))
-    answer(monkeypatch, elections, topics_of=(seen.topics, {}))
+    fix_results(monkeypatch, elections, topics_of=(seen.topics, {}))
     session = Mock(cluster=Mock(refresh=lambda *_: seen, offers=lambda _: False))
     [row] = elections.of_unclean_elections(Elect(ElectionType.UNCLEAN, {"a": (0,)}).plan(seen), session)
     assert (row.severity.name, row.fields) == ("WARNING", {"partitions": ["a:0"], "stopped_brokers": stopped})
@@ -259,7 +259,7 @@ def test_an_unclean_election_names_the_brokers_with_all_records(monkeypatch, isr
 def test_an_unknown_min_isr_is_never_the_default(monkeypatch):
     missing = {Entity("topic", "c"): AccessDenied("denied"), Entity("topic", "d"): OperationFailed("deleted")}
     described = Mock(answers={A: [setting(MIN_ISR, None, "2")], B: [setting(MIN_ISR)]}, missing=missing)
-    answer(monkeypatch, min_isr, describe_each=described)
+    fix_results(monkeypatch, min_isr, describe_each=described)
     assert min_isr.min_isr_for_checks(None, "abcd", None) == {"a": 2, "b": -1, "c": -1}
     for error in (Unreachable, DeadlineExceeded):
         missing[B] = error("silent")
@@ -289,8 +289,8 @@ def test_a_planned_min_isr_is_the_new_value():
 )
 def test_a_min_isr_without_a_spare_replica_is_a_warning(monkeypatch, factor, minimum, severity, text):
     described = Mock(answers={A: [setting(MIN_ISR, "9", "2")], BROKER: [setting(MIN_ISR, "2")]})
-    answer(monkeypatch, topics, describe_each=described, observe=snapshot(topic("a", replicas=factor)))
-    answer(monkeypatch, topics, description_of=Mock(topic_setting=lambda _: Mock(obstacle="")))
+    fix_results(monkeypatch, topics, describe_each=described, observe=snapshot(topic("a", replicas=factor)))
+    fix_results(monkeypatch, topics, description_of=Mock(topic_setting=lambda _: Mock(obstacle="")))
     creation = CreateTopic("a", 1, factor, {MIN_ISR: minimum} if minimum else {}).plan(snapshot())
     for plan in (creation, changed(MIN_ISR, a=("9", minimum))):
         [row] = topics.of_write_tolerance(plan, Mock(cluster=Mock(brokers=[1, 2, 3])))
@@ -302,6 +302,6 @@ def test_a_min_isr_without_a_spare_replica_is_a_warning(monkeypatch, factor, min
     ("largest", "kind"), [({"a": 10}, "batches-fit"), ({"a": 11}, "batches-refused"), ({}, "unknown")]
 )
 def test_a_lower_batch_limit_is_compared_with_recent_batches(monkeypatch, limit, largest, kind):
-    answer(monkeypatch, topics, describe_each=Mock(answers={A: [setting("max.message.bytes", "20", "10")]}))
+    fix_results(monkeypatch, topics, describe_each=Mock(answers={A: [setting("max.message.bytes", "20", "10")]}))
     monkeypatch.setattr("logctl.admin.topics.recent_batches.largest_batches", lambda *_: largest)
     assert [row.kind for row in topics.of_batch_limit(changed("max.message.bytes", a=("20", limit)), Mock())] == [kind]
