@@ -88,7 +88,7 @@ class RemoveLeftovers(NamedTuple):
         ]
         none_left = "no throttle remains from the finished reassignments that this machine's audit journal records"
         notes = () if plan.steps else (none_left,)
-        return plan._replace(notes=notes, warnings=(*in_use, *foreign_throttle_warnings(snapshot)))
+        return plan._replace(notes=notes, warnings=(*plan.warnings, *in_use, *foreign_throttle_warnings(snapshot)))
 
 
 class ChangeThrottleRate(NamedTuple):
