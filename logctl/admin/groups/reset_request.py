@@ -59,7 +59,7 @@ class ResetRequest(NamedTuple):
         filed: Mapping[str, Mapping[TopicPartition, int]] = {}
         warnings: list[str] = []
         if self.file is not None:
-            filed = read_offsets_file(self.file, names, warnings.append)
+            filed = self._selected(read_offsets_file(self.file, names, warnings.append))
             names = tuple(filed)
         if self.target.to is ResetTo.TIME:
             session.front_end.note(time_reading(self.target.value))
@@ -67,6 +67,22 @@ class ResetRequest(NamedTuple):
         reset = prepare(session.cluster, scope, self.target, filed, session.deadline)
         existing = group_names(session.cluster, session.deadline)
         return reset._replace(existing=existing, remove_members=self.remove_members, warnings=tuple(warnings))
+
+    def _selected(self, filed: dict[str, dict[TopicPartition, int]]) -> dict[str, dict[TopicPartition, int]]:
+        """Return the file's offsets in the selected partitions. Raises UsageError if the file has none there."""
+        if self.topics is None:
+            return filed
+        numbers = dict(self.topics)
+        selected: dict[str, dict[TopicPartition, int]] = {}
+        for group, offsets in filed.items():
+            for (topic, number), offset in offsets.items():
+                if topic in numbers and number in (numbers[topic] or (number,)):
+                    selected.setdefault(group, {})[topic, number] = offset
+        if not selected:
+            raise UsageError(
+                "the file has no offset in the partitions of --topic", "omit --topic to use the whole file"
+            )
+        return selected
 
 
 def read_offsets_file(
@@ -119,7 +135,7 @@ def topics_of(
         raise UsageError("--topic and --all-topics exclude each other")
     if not (topics or all_topics or from_file):
         raise UsageError("no topic was named", "give --topic TOPIC (may be repeated), or --all-topics")
-    return None if all_topics or from_file else parse_scope(topics)
+    return parse_scope(topics) if topics else None
 
 
 def positions_text(reset: ResetGroups, session: Session) -> str:

@@ -1,4 +1,6 @@
-"""Previews that must allow for the user's rights and the brokers' defaults."""
+"""Previews that must allow for the user's rights, the brokers' defaults and the operator's files."""
+
+import json
 
 import pytest
 
@@ -41,3 +43,17 @@ def test_the_plan_of_a_state_file_names_the_only_topic_that_changes(logctl, tmp_
         f"owner: a\ntopics: [{{name: {logctl.topic}, configs: {{segment.ms: 1h}}}}]"
     )
     assert logctl.topic in logctl(f"state plan {file}").out
+
+
+def test_topic_selects_among_the_offsets_of_a_reset_file(logctl, tmp_path):
+    (file := tmp_path / "a.csv").write_text(f"{logctl.topic},0,0\n{logctl.topic},1,0\n")
+    [change] = logctl.plan(f"group reset @ --topic @:1 --from-file {file}")["changes"]
+    assert change["after"]["offsets"] == {f"{logctl.topic}-1": 0}
+    logctl(f"group reset @ --topic other --from-file {file}", code=2)
+
+
+def test_offset_zero_in_a_trim_file_deletes_nothing(logctl, tmp_path):
+    logctl.write("abc")
+    cuts = {"version": 1, "partitions": [{"topic": logctl.topic, "partition": 0, "offset": 0}]}
+    (file := tmp_path / "a.json").write_text(json.dumps(cuts))
+    assert logctl.plan(f"topic trim --offset-json-file {file}")["steps"] == []
