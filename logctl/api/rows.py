@@ -39,7 +39,7 @@ from logctl.admin.streams.listing import ListedApplication
 from logctl.admin.tier.listing import ListedTier
 from logctl.admin.tier.restore_listing import TopicInStore
 from logctl.admin.tier.verify_listing import VerifiedTier
-from logctl.admin.topics.compaction_listing import ListedCompaction
+from logctl.admin.compaction.listing import ListedCompaction
 from logctl.admin.topics.listing import DescribedTopic
 from logctl.admin.topics.listing import ListedTopic
 from logctl.admin.topics.listing import SizedTopic

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
+from logctl.admin.compaction.cleaner_settings import trigger_support
 from logctl.admin.contexts.context_listing import DutyVerdict, TestedDuty
-from logctl.admin.topics.cleaner_settings import trigger_support
 from logctl.admin.wording import counted
 from logctl.client.admin.acls import describe_acls
 from logctl.client.admin.cluster import cluster_operations, topic_operations

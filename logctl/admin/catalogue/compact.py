@@ -9,8 +9,8 @@ from logctl.admin.catalogue.read_registry import Repeat, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.compaction.listing import LISTED, is_settled, listed
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.compaction_listing import LISTED, is_settled, listed
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def watch(session: Session, topics: CompactedTopics = (), *, replicas: Replicas 
 
 
 def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
-    from logctl.admin.topics.compaction import compaction_status
+    from logctl.admin.compaction.compaction import compaction_status
 
     found = compaction_status(session.cluster, topics, session.deadline)
     items = [listed(one) for one in found.replicas if replicas or one.is_leader or one.failure]
@@ -82,7 +82,7 @@ def trigger(
     min.compaction.lag.ms or an open transaction holds records back. The exit code is then 4, or 1 if nothing was
     removed.
     """
-    from logctl.admin.topics.compaction import CompactNow
+    from logctl.admin.compaction.compaction import CompactNow
 
     try:
         numbers = tuple(int(one) for one in partition)
@@ -98,6 +98,6 @@ def restore(topics: Topics = ()) -> Unresolved:
     Only needed on clusters that do not run logctl nodes. The original values come from logctl's journal of changes
     on this machine. Settings that have been changed again since then are kept.
     """
-    from logctl.admin.topics.cleaner_settings import RestoreCleaning
+    from logctl.admin.compaction.cleaner_settings import RestoreCleaning
 
     return RestoreCleaning(tuple(dict.fromkeys(topics)))

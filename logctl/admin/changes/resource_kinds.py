@@ -171,9 +171,9 @@ _KAFKA: Final = (
     ),
     ResourceKind(
         "compaction",
-        "logctl.admin.topics.compaction",
+        "logctl.admin.compaction.compaction",
         "observe_compaction",
-        temporary_settings="logctl.admin.topics.cleaner_settings:TEMPORARY",
+        temporary_settings="logctl.admin.compaction.cleaner_settings:TEMPORARY",
         consequences=_assessors(
             "compaction:of_triggered_size", "compaction:of_active_segments", "compaction:of_compaction"
         ),

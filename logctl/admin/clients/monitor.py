@@ -18,10 +18,10 @@ from logctl.admin.clients.survey import (
     group_clients,
     survey_clients,
 )
+from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.listing import View
-from logctl.admin.topics.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.admin.usage.topic_writers import recent_writes
 from logctl.admin.wording import listed

@@ -7,15 +7,15 @@ from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.compaction.cleaner_settings import partitions_text
+from logctl.admin.compaction.compaction import compaction_status
+from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
+from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.configs.losses import inherited
 from logctl.admin.consequences.readers import GroupPositions, groups_text
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.records.last_write import newest_timestamps
-from logctl.admin.topics.cleaner_settings import partitions_text
-from logctl.admin.topics.compaction import compaction_status
-from logctl.admin.topics.segment_roll import TRANSACTIONAL_PREFIX
-from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import now_ms

@@ -9,11 +9,11 @@ from typing import Any, Final
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.compaction.superseded import sample_keys
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.topics.min_isr import tolerance_text
-from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.description import Support, Trait, description_of

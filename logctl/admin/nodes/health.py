@@ -447,7 +447,7 @@ def _days_left(cluster: Cluster, address: Address) -> float:
 def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     if not cluster.offers("DescribeCompaction"):
         return view
-    from logctl.admin.topics.compaction import compaction_status
+    from logctl.admin.compaction.compaction import compaction_status
 
     found = compaction_status(cluster, (), deadline)
     if found.failures and deadline.expired and not view.silent:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.topics import cleaner_settings
+from logctl.admin.compaction import cleaner_settings
 from logctl.client.routing import Cluster
 
 pytestmark = [pytest.mark.smoke, pytest.mark.xdist_group("safety rules")]

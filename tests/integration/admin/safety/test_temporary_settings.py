@@ -3,9 +3,10 @@
 import pytest
 from support.change_laws.operator import Crash
 
+from logctl.admin.compaction import cleaner_settings
+from logctl.admin.compaction.cleaner_settings import TEMPORARY, open_triggers
 from logctl.admin.configs.changes import alter_settings
-from logctl.admin.topics import cleaner_settings, delete_records
-from logctl.admin.topics.cleaner_settings import TEMPORARY, open_triggers
+from logctl.admin.topics import delete_records
 from logctl.client.admin.configs import Entity
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed

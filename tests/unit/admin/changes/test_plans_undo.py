@@ -13,8 +13,8 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, Remaining, remaining, standing_of
 from logctl.admin.changes.undo import UndoPlan
+from logctl.admin.compaction.cleaner_settings import TEMPORARY
 from logctl.admin.groups.operations import moving
-from logctl.admin.topics.cleaner_settings import TEMPORARY
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.security.secrets import HIDDEN, Secret
 

@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, moment,
 from logctl.admin.listings.listing import Listing, OfCluster, View
 
 if TYPE_CHECKING:
-    from logctl.admin.topics.compaction import CompactedReplica
+    from logctl.admin.compaction.compaction import CompactedReplica
 
 
 class ListedCompaction(TypedDict):

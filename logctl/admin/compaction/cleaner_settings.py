@@ -26,11 +26,11 @@ from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
+from logctl.admin.compaction.segment_roll import MarkerWriter
+from logctl.admin.compaction.superseded import KeySearch, find_uncompacted
 from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.topics.segment_roll import MarkerWriter
-from logctl.admin.topics.superseded import KeySearch, find_uncompacted
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes

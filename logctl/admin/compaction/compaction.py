@@ -17,9 +17,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.contexts.session import Session
-from logctl.admin.listings.units import size_text
-from logctl.admin.topics.cleaner_settings import (
+from logctl.admin.compaction.cleaner_settings import (
     BY_SETTINGS,
     LAG_ADVICE,
     TEMPORARY,
@@ -36,6 +34,8 @@ from logctl.admin.topics.cleaner_settings import (
     trigger_support,
     triggered,
 )
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import size_text
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Config, Entity, describe_each

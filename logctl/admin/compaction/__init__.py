@@ -1,0 +1,1 @@
+"""Compaction of topics: its status, and triggering it on any cluster."""
