@@ -316,8 +316,8 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:
     """Return a message for each serious finding of the named checks, with the topic, broker or node concerned."""
-    from logctl.admin.causes.evidence import finding_text
-    from logctl.admin.nodes import checks
+    from logctl.admin.health import checks
+    from logctl.admin.health.causes.evidence import finding_text
 
     return tuple(map(finding_text, checks.find(cluster, names, deadline)))
 

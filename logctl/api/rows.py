@@ -8,7 +8,7 @@ from logctl.admin.access.quota_listing import ListedQuota
 from logctl.admin.access.token_listing import ListedToken
 from logctl.admin.access.user_listing import ListedUser
 from logctl.admin.catalogue.record import PartitionOffsets
-from logctl.admin.causes.listing import Health
+from logctl.admin.health.causes.listing import Health
 from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.listing import ListedPlan
 from logctl.admin.changes.listing import ShownPlan

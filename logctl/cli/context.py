@@ -426,10 +426,10 @@ def try_command(
     Example:
       logctl context test local --remember
     """
-    from logctl.admin.access.duties import tested_duties
     from logctl.admin.contexts.broker_tests import broker_failures, may_be_restarting, tested_brokers
     from logctl.admin.contexts.contexts import load
     from logctl.admin.contexts.target import ClusterTarget, chosen_target
+    from logctl.admin.health.duties import tested_duties
     from logctl.cli.shell.session import connected
 
     found = _name_or_current(name or chosen_target().context, load())

@@ -37,7 +37,7 @@ def surface() -> dict[str, Any]:
         "environment": _environment(),
         "settings": _settings(),
         "plan_actions": _plan_actions(),
-        "health_checks": list(_module("admin.nodes.checks", "admin.checks").CHECKS),
+        "health_checks": list(_module("admin.health.checks", "admin.nodes.checks", "admin.checks").CHECKS),
         "python": _python_names(),
         "pytest": _pytest_plugin(),
         **(_playbook_language() if find_spec("logctl.admin.playbooks") else {}),

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.catalogue.read_registry import ItemFact, Poll, Repeat, RowsFact, SnapshotFact, read
-from logctl.admin.causes.listing import HEALTH, folded, health_item
-from logctl.admin.causes.model import SERVICE_KINDS, Cause
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.clients.listing import CLIENTS, ListedClient
+from logctl.admin.health.causes.listing import HEALTH, folded, health_item
+from logctl.admin.health.causes.model import SERVICE_KINDS, Cause
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.nodes.cluster_listing import (
     API_VERSIONS,
@@ -32,12 +32,12 @@ from logctl.client.names import is_internal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.causes.evidence import Evidence
-    from logctl.admin.causes.services import HealthWithServices
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.health import ClusterView
-    from logctl.admin.nodes.health_monitor import HealthReport
+    from logctl.admin.health.causes.evidence import Evidence
+    from logctl.admin.health.causes.services import HealthWithServices
+    from logctl.admin.health.monitor import HealthReport
+    from logctl.admin.nodes.cluster_view import ClusterView
 
 Levels = Annotated[
     Mapping[str, str] | None,
@@ -79,7 +79,7 @@ class ClusterFacts(TypedDict):
 
 
 def _cluster_facts(view: ClusterView) -> ClusterFacts:
-    from logctl.admin.nodes.health import active_controller, partition_counts
+    from logctl.admin.nodes.cluster_view import active_controller, partition_counts
 
     counts = partition_counts(view)
     holding = {broker for topic in view.topics.values() for one in topic.partitions for broker in one.replicas}
@@ -140,9 +140,9 @@ class HealthFacts(TypedDict):
 
 def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
     """A check that is not permitted is a warning here, so that no condition passes on a check that did not run."""
-    from logctl.admin.nodes.checks import judge
-    from logctl.admin.nodes.findings import FindingSeverity
-    from logctl.admin.nodes.health_monitor import HealthReport
+    from logctl.admin.health.checks import judge
+    from logctl.admin.health.findings import FindingSeverity
+    from logctl.admin.health.monitor import HealthReport
 
     findings = [
         found._replace(severity=FindingSeverity.WARNING) if found.missing_right else found for found in judge(view)
@@ -191,10 +191,10 @@ def health(
     that you named or the consumer groups could not be read. With --wait, exits with 6 if the cluster does not become
     healthy in time.
     """
-    from logctl.admin.causes.monitor import CauseMonitor
-    from logctl.admin.causes.remedy_flags import with_target_flags
-    from logctl.admin.causes.services import HealthWithServices
-    from logctl.admin.nodes.findings import HealthThresholds
+    from logctl.admin.health.causes.monitor import CauseMonitor
+    from logctl.admin.health.causes.remedy_flags import with_target_flags
+    from logctl.admin.health.causes.services import HealthWithServices
+    from logctl.admin.health.findings import HealthThresholds
     from logctl.client.deadline import Deadline
     from logctl.client.reading import one_reading
     from logctl.common.durations import parse_duration_s
@@ -232,14 +232,14 @@ def _unread(report: HealthReport, evidence: Evidence | None) -> dict[str, Logctl
 
 def _is_settled(report: HealthReport) -> bool:
     """Return whether the cluster is healthy and none of its services is still starting."""
-    from logctl.admin.causes.services import ServiceCode
+    from logctl.admin.health.causes.services import ServiceCode
 
     return report.verdict == "healthy" and all(finding.code is not ServiceCode.STARTING for finding in report.findings)
 
 
 def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthReport:
     """Repeat the checks until the cluster is healthy or time is up, also while the cluster is unreachable."""
-    from logctl.admin.nodes.health import was_cut_short
+    from logctl.admin.nodes.cluster_view import was_cut_short
     from logctl.client.deadline import Backoff
 
     backoff = Backoff()

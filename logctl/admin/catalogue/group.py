@@ -309,8 +309,8 @@ def lag(
     groups and topics that the user may not describe, so give a monitoring user `describe` on both. With --patience or
     --fail-on, sampling goes on, also beyond --for, until the verdicts that decide the exit code are known.
     """
-    from logctl.admin.causes.mutes import batch_jobs
     from logctl.admin.groups.lag.report import lag_poller
+    from logctl.admin.health.causes.mutes import batch_jobs
 
     limits = alerts(lag, time_lag, fail_on)
     if time_lag is not None and time is False:

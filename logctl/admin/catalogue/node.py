@@ -23,7 +23,7 @@ from logctl.common.errors import OperationFailed
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.cluster_view import ClusterView
 
 Data = Annotated[
     str | None,
@@ -70,7 +70,7 @@ class BrokerFacts(TypedDict):
 
 
 def _broker_facts(view: ClusterView) -> list[BrokerFacts]:
-    from logctl.admin.nodes.health import active_controller
+    from logctl.admin.nodes.cluster_view import active_controller
 
     partitions = [one for topic in view.topics.values() for one in topic.partitions]
     found: list[BrokerFacts] = []

@@ -28,7 +28,7 @@ from logctl.common.errors import UsageError
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.cluster_view import ClusterView
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------

@@ -28,7 +28,7 @@ from logctl.admin.listings.listing import Listing, View
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.cluster_view import ClusterView
 
 Poll = Callable[["Session"], View]
 """Reads one round."""

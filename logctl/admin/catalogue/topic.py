@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.changes.snapshot import Topic
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.topics import FoundTopics, TopicSelection
     from logctl.common.errors import LogctlError
 

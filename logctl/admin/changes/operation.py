@@ -54,7 +54,7 @@ class Step(NamedTuple):
     operator.
 
     `about`: the resources it changes; all of the plan's when empty. `undo` is None if it cannot be undone.
-    `gates` name the health checks (`admin/nodes/checks.py`) that must find nothing before the step begins.
+    `gates` name the health checks (`admin/health/checks.py`) that must find nothing before the step begins.
     """
 
     action: str

@@ -1,1 +1,1 @@
-"""Nodes, the quorum, features and health."""
+"""Nodes, the quorum and features, and the view of a whole cluster that health checks judge."""

@@ -12,7 +12,7 @@ from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException
 from typing import Final
 
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.records.sample import sampled_bytes
 from logctl.admin.topics.byte_rates import ByteRates

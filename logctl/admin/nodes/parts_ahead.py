@@ -16,7 +16,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 
 if TYPE_CHECKING:
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.cluster_view import ClusterView
 
 PartReader = Callable[[Cluster, "ClusterView", Deadline], "ClusterView"]
 

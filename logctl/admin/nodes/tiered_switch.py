@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
+from logctl.admin.nodes.cluster_view import look
 from logctl.admin.nodes.features import list_features
-from logctl.admin.nodes.health import look
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

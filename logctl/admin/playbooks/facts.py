@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
 from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsFact, SnapshotFact, reads
 from logctl.admin.catalogue.topic import TopicFacts
-from logctl.admin.nodes.checks import CHECKS, parts_of
-from logctl.admin.nodes.health import look
+from logctl.admin.health.checks import CHECKS, parts_of
+from logctl.admin.nodes.cluster_view import look
 from logctl.admin.playbooks.model import MACHINE
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.common.errors import DeadlineExceeded, Unreachable

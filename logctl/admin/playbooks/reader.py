@@ -27,7 +27,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
 from logctl.admin.command_nesting import unnested
-from logctl.admin.nodes.checks import CHECKS
+from logctl.admin.health.checks import CHECKS
 from logctl.admin.playbooks.comparisons import check_comparisons
 from logctl.admin.playbooks.expressions import Expression, Template, expression, names_in, template
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED

@@ -35,8 +35,8 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.checks import find as findings
 from logctl.admin.listings.setting_values import with_units
-from logctl.admin.nodes.checks import find as findings
 from logctl.admin.playbooks.confirmed_work import ConfirmedWork
 from logctl.admin.playbooks.events import (
     Events,

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
 import typer
 
-from logctl.admin.causes.model import LEVELS, Level
+from logctl.admin.health.causes.model import LEVELS, Level
 from logctl.admin.listings.columns import moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
 from logctl.admin.listings.text import neutral
@@ -68,8 +68,8 @@ def mute_command(
       logctl cluster mute 'group-stopped group nightly' --for 30d --reason 'runs once a day'
     """
     from logctl.admin.catalogue.read_registry import find_read
-    from logctl.admin.causes.mutes import change_mutes, mute_duration_ms, mutes_for
     from logctl.admin.groups.groups import group_names, unknown_group
+    from logctl.admin.health.causes.mutes import change_mutes, mute_duration_ms, mutes_for
 
     if up_to is not None and up_to not in LEVELS:
         raise UsageError(f"--up-to {up_to}: expected info, warning or critical")
@@ -105,7 +105,7 @@ def unmute_command(
     Example:
       logctl cluster unmute 'group nightly'
     """
-    from logctl.admin.causes.mutes import change_mutes, read_mutes
+    from logctl.admin.health.causes.mutes import change_mutes, read_mutes
 
     if everything == bool(cause):
         raise UsageError("give either a cause or --all", "`logctl cluster mutes` lists the muted causes")
@@ -125,7 +125,7 @@ def mutes_command(session: Session) -> View:
     Example:
       logctl cluster mutes
     """
-    from logctl.admin.causes.mutes import read_mutes
+    from logctl.admin.health.causes.mutes import read_mutes
 
     cluster_id = session.cluster.refresh(session.deadline).cluster_id
     mutes = sorted(read_mutes(cluster_id, now_ms()).values())

@@ -335,8 +335,8 @@ def _plans() -> list[str]:
 
 
 def _checks() -> list[str]:
-    from logctl.admin.causes.services import SERVICE_CHECKS
-    from logctl.admin.nodes.checks import CHECKS
+    from logctl.admin.health.causes.services import SERVICE_CHECKS
+    from logctl.admin.health.checks import CHECKS
 
     return [*CHECKS, *SERVICE_CHECKS]
 

@@ -27,7 +27,7 @@ from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
-from logctl.admin.nodes.health import look, partition_counts
+from logctl.admin.nodes.cluster_view import look, partition_counts
 from logctl.admin.runner import Confirmation, Origin, plan_change, run_health_checks
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer

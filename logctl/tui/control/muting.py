@@ -25,7 +25,7 @@ def mute_actions(incident: Item) -> Sequence[Action]:
 
 def _set_mute(dashboard: Dashboard, incident: Item, duration: str | None) -> None:
     """Mute the incident's cause for the duration, or unmute it with None."""
-    from logctl.admin.causes.mutes import change_mutes, mute_duration_ms, mute_of
+    from logctl.admin.health.causes.mutes import change_mutes, mute_duration_ms, mute_of
 
     app = cast("DashboardApp", dashboard)
     if app.cluster is None:
@@ -42,7 +42,7 @@ def _set_mute(dashboard: Dashboard, incident: Item, duration: str | None) -> Non
 
 
 def _ask_duration(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.admin.causes.mutes import mute_duration_ms
+    from logctl.admin.health.causes.mutes import mute_duration_ms
     from logctl.tui.dialogs.ask_screen import AskScreen
 
     def take(duration: str, is_confirmed: bool) -> str:

@@ -6,7 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.byte_rates import ByteRates
 
 
@@ -14,7 +14,7 @@ def broker_figures(
     view: ClusterView, last_seen: dict[int, dict[str, Any]], bytes_in: ByteRates, bytes_out: ByteRates
 ) -> list[dict[str, Any]]:
     """`last_seen` keeps address and rack of each broker: the cluster does not report them for a broker that is down."""
-    from logctl.admin.nodes.health import active_controller, missing, unanswered
+    from logctl.admin.nodes.cluster_view import active_controller, missing, unanswered
 
     partitions = [partition for topic in view.topics.values() for partition in topic.partitions]
     leaders = Counter(partition.leader for partition in partitions)

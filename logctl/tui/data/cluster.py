@@ -88,7 +88,7 @@ class ShownCluster(NamedTuple):
 
     def advice(self, text: str) -> str:
         """Return the text with the cluster's flags in each command that needs them."""
-        from logctl.admin.causes.remedy_flags import OF_THIS_MACHINE
+        from logctl.admin.health.causes.remedy_flags import OF_THIS_MACHINE
 
         def with_flags(command: re.Match[str]) -> str:
             if command[0].startswith(OF_THIS_MACHINE) or _NAMES_CLUSTER.search(command[0]):

@@ -14,9 +14,9 @@ from logctl.tui.data.collect import Item, PolledSource, ReadItems
 
 if TYPE_CHECKING:
     from logctl.admin.catalogue.read_registry import Poll
-    from logctl.admin.causes.incident_log import IncidentLog
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.health.causes.incident_log import IncidentLog
+    from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.byte_rates import ByteRates
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.link import Address
@@ -100,7 +100,7 @@ def topic_names(session: Session) -> Collection[str]:
 
 
 def _diagnose_silence(session: Session, error: LogctlError) -> Item:
-    from logctl.admin.causes.unreachable import unreachable_cause
+    from logctl.admin.health.causes.unreachable import unreachable_cause
 
     addresses = session.cluster.client.bootstrap
     view, incidents = _last_seen.get(_way_to(session), (None, None))
@@ -111,8 +111,8 @@ def _diagnose_silence(session: Session, error: LogctlError) -> Item:
 
 
 def _health(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.causes.incident_log import IncidentLog
-    from logctl.admin.nodes.health import faulty_topics, partition_counts
+    from logctl.admin.health.causes.incident_log import IncidentLog
+    from logctl.admin.nodes.cluster_view import faulty_topics, partition_counts
     from logctl.admin.topics.service_topics import is_service_state
 
     report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)

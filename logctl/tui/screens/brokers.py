@@ -98,7 +98,7 @@ def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _builds(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.nodes.health import look
+    from logctl.admin.nodes.cluster_view import look
 
     builds = look(session.cluster, session.deadline, ("quorum", "fenced", "builds")).builds
     return ReadItems(

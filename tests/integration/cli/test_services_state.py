@@ -12,7 +12,7 @@ from support.fakes.scripted_http import scripted_http
 from support.ports import free_port
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.nodes import checks
+from logctl.admin.health import checks
 from logctl.admin.playbooks.facts import observed
 from logctl.local.services import LocalService, claimed_name, publish_service, withdraw_service
 

@@ -45,8 +45,8 @@ def list_(session):
     return LISTED.view([{"name": f"beacon@{broker.address}"} for broker in brokers])
 '''
 HEALTH = """
-from logctl.admin.causes.model import cause, read_remedy
-from logctl.admin.nodes.findings import HealthFinding, FindingSeverity
+from logctl.admin.health.causes.model import cause, read_remedy
+from logctl.admin.health.findings import HealthFinding, FindingSeverity
 
 def beacon_findings(session, view, *, is_named):
     return [HealthFinding("beacon", FindingSeverity.WARNING, "beacons", "topic beacons is missing")]

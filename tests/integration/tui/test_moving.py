@@ -14,9 +14,9 @@ from logctl.admin.changes.events import Progressed, StepStarted
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.health.checks import judge, parts_of
 from logctl.admin.moves.throttles import REPLICAS
-from logctl.admin.nodes.checks import judge, parts_of
-from logctl.admin.nodes.health import look
+from logctl.admin.nodes.cluster_view import look
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.admin.partitions import under_way
 from logctl.tui.data.collect import Reading, ReadItems

@@ -7,7 +7,7 @@ from support.clusters.node import running_node
 from support.dashboard import dashboard
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.nodes.health import ClusterView, faulty_topics
+from logctl.admin.nodes.cluster_view import ClusterView, faulty_topics
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.topics import Topics

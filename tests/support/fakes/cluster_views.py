@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from logctl.admin.balance.waves import ReplicaMove
-from logctl.admin.causes.diagnosis import causes_of
-from logctl.admin.causes.evidence import Backlog, Evidence
-from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.health.causes.diagnosis import causes_of
+from logctl.admin.health.causes.evidence import Backlog, Evidence
+from logctl.admin.health.causes.growth import GrowthMeter
+from logctl.admin.health.checks import judge
 from logctl.admin.moves.monitor import RunningMove, RunningMoves
-from logctl.admin.nodes.checks import judge
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.group_kinds import Member
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 from logctl.client.admin.quorum import Quorum, QuorumReplica

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, changes
-from logctl.admin.nodes.checks import CHECKS
+from logctl.admin.health.checks import CHECKS
 from logctl.admin.playbooks.facts import ORDERS
 from logctl.admin.playbooks.model import CONTINUE, QUERY_FIELDS, ROLLBACK, STOP
 from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES

@@ -11,10 +11,10 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.fixtures.cli import CommandResult, run_in_process
 
-from logctl.admin.causes.listing import HEALTH, folded, health_item
-from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
-from logctl.admin.nodes.health import ClusterView, was_cut_short
-from logctl.admin.nodes.health_monitor import HealthReport
+from logctl.admin.health.causes.listing import HEALTH, folded, health_item
+from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.health.monitor import HealthReport
+from logctl.admin.nodes.cluster_view import ClusterView, was_cut_short
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Unreachable
 from logctl.wire import errors
@@ -161,8 +161,8 @@ def test_a_muted_cause_is_counted_and_keeps_the_exit_code(scripted: ScriptedClus
 
 @pytest.mark.parametrize(("api", "check"), [("DescribeQuorum", "controller"), ("DescribeLogDirs", "full-log-dirs")])
 def test_a_node_that_had_too_little_time_is_not_blamed(scripted: ScriptedCluster, monkeypatch, api, check) -> None:
-    monkeypatch.setattr("logctl.admin.nodes.health._PATIENCE_S", 0.1)
-    monkeypatch.setattr("logctl.admin.nodes.health._PROBE_S", 60.0)
+    monkeypatch.setattr("logctl.admin.nodes.cluster_view._PATIENCE_S", 0.1)
+    monkeypatch.setattr("logctl.admin.nodes.cluster_view._PROBE_S", 60.0)
     scripted.answer(api, lambda request, version: SILENCE)
     done = logctl(scripted, "cluster", "health", check, "-o", "json")
     assert (done.code, document(done)["complete"]) == (1, False)

@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from rich.cells import cell_len
 from support.dashboard import Dashboard
 
-from logctl.admin.causes.model import change_remedy, read_remedy
+from logctl.admin.health.causes.model import change_remedy, read_remedy
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.produce_rate import ProduceMeter
 from logctl.common.errors import AccessDenied, Unreachable

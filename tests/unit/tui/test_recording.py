@@ -11,7 +11,7 @@ import pytest
 from support.dashboard import Dashboard
 from support.waiting import wait_until
 
-from logctl.admin.nodes.health import PartitionCounts
+from logctl.admin.nodes.cluster_view import PartitionCounts
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret
 from logctl.tui.data.collect import PolledSource, Reading, ReadItems

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.causes.model import RecordPosition
 from logctl.admin.groups.groups import GroupSelection, group_names
 from logctl.admin.groups.lag.measure import lag_of_groups
+from logctl.admin.health.causes.model import RecordPosition
 from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.model import Cause, cause, change_remedy, positional, read_remedy
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.health.causes.evidence import Unexplained
+from logctl.admin.health.causes.model import Cause, cause, change_remedy, positional, read_remedy
+from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.wording import counted
 from logctl.services.connect.plugin import CONNECT
 

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Final
 
-from logctl.admin.causes.mutes import read_mutes
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.nodes.findings import FindingSeverity
-from logctl.admin.nodes.health import ClusterView, missing
+from logctl.admin.health.causes.mutes import read_mutes
+from logctl.admin.health.findings import FindingSeverity
+from logctl.admin.nodes.cluster_view import ClusterView, missing
 from logctl.admin.topics.sizes import sum_up
 from logctl.client.admin.log_dirs import Directories
 from logctl.client.admin.partition_offsets import Edges

@@ -11,12 +11,12 @@ import time
 from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.causes.services import SERVICE_CHECKS, HealthWithServices
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.findings import HealthThresholds
-from logctl.admin.nodes.health import unanswered
-from logctl.admin.nodes.health_monitor import HealthReport
+from logctl.admin.health.causes.services import SERVICE_CHECKS, HealthWithServices
+from logctl.admin.health.findings import HealthThresholds
+from logctl.admin.health.monitor import HealthReport
+from logctl.admin.nodes.cluster_view import unanswered
 from logctl.admin.nodes.reuse import NoReuse, Reuse
 from logctl.client.link import NotOffered
 from logctl.client.routing import ClusterBroker, leaderless

@@ -17,9 +17,6 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Final, TypeVar
 
-from logctl.admin.causes.evidence import RetentionRules
-from logctl.admin.causes.mutes import batch_jobs
-from logctl.admin.causes.retention import read_retention
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
@@ -30,7 +27,10 @@ from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.unread import TimeLagReader, UnreadRecords, with_unread
-from logctl.admin.nodes.health import unanswered
+from logctl.admin.health.causes.evidence import RetentionRules
+from logctl.admin.health.causes.mutes import batch_jobs
+from logctl.admin.health.causes.retention import read_retention
+from logctl.admin.nodes.cluster_view import unanswered
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms

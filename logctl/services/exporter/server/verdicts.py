@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from logctl.admin.causes.backlogs import backlogs_of
-from logctl.admin.causes.evidence import RetentionRules
-from logctl.admin.causes.expiry import expiry_threats
 from logctl.admin.groups.lag.measure import GroupLag, consumer_lag, owners_of
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.whole_topics import is_unstarted, with_other_partitions
+from logctl.admin.health.causes.backlogs import backlogs_of
+from logctl.admin.health.causes.evidence import RetentionRules
+from logctl.admin.health.causes.expiry import expiry_threats
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import Edges
 from logctl.common.metrics.exposition import Family

@@ -10,14 +10,14 @@ from contextlib import suppress
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.causes.evidence import Backlog, Unexplained, extent_of, severity_of
-from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
-from logctl.admin.causes.retention import read_retention
-from logctl.admin.causes.services import START_MS, starting_finding
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.evidence import Backlog, Unexplained, extent_of, severity_of
+from logctl.admin.health.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
+from logctl.admin.health.causes.retention import read_retention
+from logctl.admin.health.causes.services import START_MS, starting_finding
+from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text
-from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import Deadline, now_ms

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.admin.causes.services import ServiceCode
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.health.causes.services import ServiceCode
+from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.plugin import REGISTRY
 

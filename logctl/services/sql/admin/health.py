@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.model import Cause, cause, read_remedy
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.evidence import Unexplained
+from logctl.admin.health.causes.model import Cause, cause, read_remedy
+from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text
-from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.services.sql.admin.query_drops import drops_text, has_recent_drop, lacks_groups
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition

@@ -21,9 +21,9 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.waiting import wait_until
 
-from logctl.admin.causes.retention import read_retention, tiered_sizes, with_uploads
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_uploads
 
 ALWAYS_FULL = ("-p", "full=0.000000001")
 
@@ -68,8 +68,8 @@ def test_only_tiered_topics_have_remote_sizes(logctl):
 
 def test_sizes_health_and_facts_read_no_tiers_of_a_cluster_without_a_store(tmp_path, monkeypatch):
     monkeypatch.delattr("logctl.admin.topics.sizes.tier_status")
-    monkeypatch.delattr("logctl.admin.causes.tier._read_status")
-    monkeypatch.delattr("logctl.admin.nodes.health.tiered_topics")
+    monkeypatch.delattr("logctl.admin.health.causes.tier._read_status")
+    monkeypatch.delattr("logctl.admin.nodes.cluster_view.tiered_topics")
     monkeypatch.delattr("logctl.admin.tier.status_view.tier_status")
     with running_node(tmp_path) as node:
         for command in (

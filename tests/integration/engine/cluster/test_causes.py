@@ -13,11 +13,11 @@ from support.clusters.data_folder import data_folder
 from support.command_runner import run_command
 from support.waiting import wait_until
 
-from logctl.admin.causes.unreachable import unreachable_cause
 from logctl.admin.changes.registry import find
 from logctl.admin.consequences.offsets import of_new_offsets
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.changes import observe_groups, set_offsets
+from logctl.admin.health.causes.unreachable import unreachable_cause
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.connections import parse_addresses

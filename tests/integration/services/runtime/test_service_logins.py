@@ -14,7 +14,7 @@ from support.waiting import wait_until
 
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.nodes import health
+from logctl.admin.nodes import cluster_view as health
 from logctl.common.metrics_listener import parse_address
 from logctl.local import local_nodes
 from logctl.local.folder_logins import node_metrics_login

@@ -11,13 +11,13 @@ from support.ordinary_site.simulated.application import GROUP, TOPIC, Applicatio
 from support.ordinary_site.simulated.stories import FAULT
 
 from logctl.admin.access.quotas import Quota, Subject
-from logctl.admin.causes.backlogs import backlogs_of
-from logctl.admin.causes.evidence import Evidence, RetentionRules
-from logctl.admin.causes.groups import group_causes
 from logctl.admin.groups.commit_times import summary_of
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.health.causes.backlogs import backlogs_of
+from logctl.admin.health.causes.evidence import Evidence, RetentionRules
+from logctl.admin.health.causes.groups import group_causes
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 

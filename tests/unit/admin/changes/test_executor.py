@@ -26,8 +26,8 @@ from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.state_check import Remaining
-from logctl.admin.nodes import checks
-from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
+from logctl.admin.health import checks
+from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.runner import run_health_checks
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.admin.nodes.health_monitor import HealthMonitor
+from logctl.admin.health.monitor import HealthMonitor
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

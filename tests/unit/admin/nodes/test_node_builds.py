@@ -4,7 +4,7 @@ from typing import Any
 
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.admin.nodes.checks import find
+from logctl.admin.health.checks import find
 from logctl.client.admin.builds import NodeBuild, node_builds
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline

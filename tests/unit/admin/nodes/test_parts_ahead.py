@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from support.round_trips import counted_round_trips
 
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.nodes.parts_ahead import PartsAhead
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline

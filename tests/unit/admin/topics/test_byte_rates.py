@@ -4,7 +4,7 @@ import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.bytes_out import ReadMeter, metrics_address
-from logctl.admin.nodes.health import ClusterView
+from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.topics.byte_rates import LogSample, WriteMeter
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 

@@ -11,8 +11,8 @@ from support.fakes.scripted_logs import ScriptedLogs
 from support.sessions import session_of
 
 from logctl.admin.changes.snapshot import observe
-from logctl.admin.nodes.checks import find, judge
-from logctl.admin.nodes.findings import verdict
+from logctl.admin.health.checks import find, judge
+from logctl.admin.health.findings import verdict
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.admin.transactions.producers import find_hanging
 from logctl.admin.transactions.transactions import AbortHanging

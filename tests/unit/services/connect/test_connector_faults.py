@@ -12,9 +12,9 @@ from support.clusters.registry import running_registry
 from support.command_runner import run_command
 from support.fakes.scripted_http import scripted_http
 
-from logctl.admin.causes.model import cause, read_remedy
-from logctl.admin.causes.remedy_flags import with_target_flags
 from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.health.causes.model import cause, read_remedy
+from logctl.admin.health.causes.remedy_flags import with_target_flags
 from logctl.local.services import LocalService, claimed_name, publish_service
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.admin.causes.evidence import Unexplained
+from logctl.admin.health.causes.evidence import Unexplained
 from logctl.services.mirror.admin.health import findings_of_mirror, mirror_causes
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import account_entries

@@ -9,7 +9,7 @@ from graphlib import CycleError, TopologicalSorter
 
 import pytest
 
-from logctl.admin.causes.evidence import Unexplained
+from logctl.admin.health.causes.evidence import Unexplained
 from logctl.common.errors import OperationFailed, StalePlan
 from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_cycle
 from logctl.services.sql.admin.health import findings_of_queries, query_causes

@@ -1,0 +1,135 @@
+"""Reads the lag of all groups, and keeps the partitions on which a group does not keep up."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from types import MappingProxyType
+from typing import Final, NamedTuple
+
+from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.model import JudgedGroup
+from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.streams_status import is_unready
+from logctl.admin.health.causes.evidence import Backlog, RetentionRules
+from logctl.admin.health.causes.retention import read_retention
+from logctl.client.admin.group_kinds import SHARE
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+
+_FETCH_LIMIT: Final = 2000
+"""New positions in a round. A single run needs all their ages to see which records are about to expire."""
+_START_S: Final = 30.0
+"""A new share or streams group gets no work until the brokers have created its internal topics."""
+
+
+class GroupReadings(NamedTuple):
+    """The fields of `Evidence` that are about groups."""
+
+    backlogs: Sequence[Backlog] = ()
+    unassigned_groups: Sequence[GroupLag] = ()
+    dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
+    share_groups: Sequence[GroupLag] = ()
+
+
+class UnassignedGroups:
+    """Times how long groups have been without work. `is_starting`: a group of the last round was held back."""
+
+    def __init__(self) -> None:
+        self._since_s: dict[str, float] = {}
+        self.is_starting = False
+
+    def lasting(self, groups: Sequence[GroupLag], at_s: float) -> list[GroupLag]:
+        """Take the unassigned groups of a round, and return those that have had the time to start."""
+        self._since_s = {lag.group.name: self._since_s.get(lag.group.name, at_s) for lag in groups}
+        lasting = [lag for lag in groups if at_s - self._since_s[lag.group.name] >= _START_S]
+        self.is_starting = len(lasting) < len(groups)
+        return lasting
+
+
+class BacklogReader:
+    """Samples all groups in each round. `failures`: what the last round could not measure. `positions`: the members
+    and offsets of the last round, which stay equal while the groups are idle."""
+
+    def __init__(self) -> None:
+        self._monitor = LagMonitor(GroupSelection(), fetch_limit=_FETCH_LIMIT)
+        self.failures: Mapping[str, LogctlError] = {}
+        self.positions: object = None
+        self._unassigned = UnassignedGroups()
+        self._monitor.read_meanwhile = self._read_retention_ahead
+        self._retention_ahead: dict[str, RetentionRules] = {}
+
+    def read(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = False) -> GroupReadings:
+        """Take a sample. `is_watcher`: further samples will follow, so a group that starts is not reported."""
+        groups, self.failures, _ = self._monitor.look(cluster, deadline, of_faults=True)
+        self.positions = [(lag.group, [(row.committed, row.log_end) for row in lag.partitions]) for lag in groups]
+        unassigned = list(filter(_is_unassigned, groups))
+        if is_watcher:
+            unassigned = self._unassigned.lasting(unassigned, time.monotonic())
+        if self._unassigned.is_starting or any(lag.group.members and lag.total for lag in groups):
+            self.positions = None  # a start or a stall must be timed
+        shares = {group.group.name: group for group in groups if group.group.kind == SHARE}
+        return GroupReadings(
+            backlogs_of(map(self._monitor.judge, groups)),
+            unassigned,
+            {
+                name: topic.for_reader_of({entry.topic for entry in shares[name].partitions})
+                for name, topic in dead_letter_topics(cluster, shares, deadline).items()
+            },
+            list(shares.values()),
+        )
+
+    def retention(self, cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RetentionRules]:
+        """Return the retention of topics with a backlog in the last round."""
+        ahead = {topic: rules for topic, rules in self._retention_ahead.items() if topic in topics}
+        return ahead | read_retention(cluster, set(topics) - ahead.keys(), deadline)
+
+    def _read_retention_ahead(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> None:
+        self._retention_ahead = {}
+        if cluster.reading is not None:
+            topics = {entry.topic for lag in lags for entry in lag.partitions if entry.lag}
+            with suppress(LogctlError):
+                self._retention_ahead = read_retention(cluster, topics, deadline.at_most(deadline.left_s / 3))
+
+    def skip(self) -> None:
+        """Note a round in which the cluster did not answer, so that its time does not count as a stall."""
+        self._monitor.skip()
+
+
+def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
+    """Return the groups that have partitions in which they are not known to keep up."""
+    return [
+        Backlog(
+            lag.group.name,
+            len(lag.group.members),
+            behind,
+            quota,
+            tuple(entry for entry in lag.partitions if entry.is_unmeasured),
+        )
+        for lag, _, verdicts, quota in groups
+        if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
+    ]
+
+
+def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
+    if verdict.word == "ok":
+        return verdict.progress == "between-runs" or verdict.aging > 0
+    if entry.may_be_markers:
+        return False
+    return (
+        bool(entry.lag)
+        or verdict.progress in ("overdue", "rebalancing")
+        or verdict.word in ("stalled", "stopped", "redelivering", "blocked", "expired")
+    )
+
+
+def _is_unassigned(lag: GroupLag) -> bool:
+    group = lag.group
+    if group.kind == SHARE:
+        return bool(group.members) and not any(member.assignment for member in group.members)
+    return is_unready(group)

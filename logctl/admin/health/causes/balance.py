@@ -1,0 +1,102 @@
+"""Brokers that hold or lead clearly different shares of the cluster."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from logctl.admin.health.causes.evidence import Evidence, Unexplained, effects_of
+from logctl.admin.health.causes.model import Cause, cause, change_remedy
+from logctl.admin.listings.units import size_text
+from logctl.admin.nodes.cluster_view import ClusterView
+from logctl.admin.wording import counted
+from logctl.client.link import NotOffered
+
+_MIN_GAP_BYTES: Final = 8 << 20
+_MIN_GAP_LEADERS: Final = 4
+_UNEVEN: Final = 0.4
+"""The gap between the most and the least loaded broker, as a share of the mean."""
+
+
+def balance_causes(evidence: Evidence, down: set[int], unexplained: Unexplained) -> Iterator[Cause]:
+    """None while a broker is down, or replicas move or catch up: the load is about to change then."""
+    view = evidence.view
+    is_changing = (
+        down
+        or view.moves
+        or view.is_between_waves
+        or any(finding.check == "under-replicated" for finding in evidence.findings)
+    )
+    can_move = not isinstance(view.unseen.get("moves"), NotOffered)
+    if evidence.complete and can_move and not is_changing and len(view.brokers) > 1:
+        yield from _by_bytes(view)
+        yield from _by_leaders(view, unexplained)
+
+
+def _gap(loads: Mapping[int, int], at_least: int) -> tuple[int, int] | None:
+    """The most and the least loaded broker, if their loads are uneven."""
+    most, least = max(loads, key=loads.__getitem__), min(loads, key=loads.__getitem__)
+    is_uneven = loads[most] - loads[least] >= max(at_least, _UNEVEN * sum(loads.values()) / len(loads))
+    return (most, least) if is_uneven else None
+
+
+def _by_bytes(view: ClusterView) -> Iterator[Cause]:
+    """A cordoned broker is meant to be empty."""
+    usable = {
+        broker: directories
+        for broker, directories in view.log_dirs.items()
+        if not all(entry.cordoned for entry in directories)
+    }
+    if len(usable) < 2 or view.silent or any(entry.failure for entries in usable.values() for entry in entries):
+        return
+    loads = {broker: sum(entry.size_bytes for entry in directories) for broker, directories in usable.items()}
+    gap = _gap(loads, _MIN_GAP_BYTES)
+    if gap is None:
+        return
+    most, least = gap
+    there = {(replica.topic, replica.partition) for entry in usable[least] for replica in entry.replicas}
+    gap_bytes = loads[most] - loads[least]
+    replicas = (replica for entry in usable[most] for replica in entry.replicas)
+    movable = (replica.size_bytes for replica in replicas if (replica.topic, replica.partition) not in there)
+    if sum(size_bytes for size_bytes in movable if size_bytes < 0.9 * gap_bytes) < 0.1 * gap_bytes:
+        return  # no move would narrow the gap
+    yield cause(
+        "uneven-brokers",
+        "info",
+        "cluster",
+        "Data is spread unevenly over brokers",
+        f"broker {most} holds {size_text(loads[most])}, broker {least} only {size_text(loads[least])}",
+        hint="move replicas to the brokers that hold less data",
+        remedies=[change_remedy("spread data evenly over the brokers", "reassign execute", balance="bytes")],
+        variant="bytes",
+    )
+
+
+def _by_leaders(view: ClusterView, unexplained: Unexplained) -> Iterator[Cause]:
+    partitions = [entry for topic in view.topics.values() for entry in topic.partitions]
+    leaders = Counter(entry.leader for entry in partitions)
+    holding = {broker for replicas in {entry.replicas for entry in partitions} for broker in replicas}
+    loads = {broker: leaders[broker] for broker in view.brokers if broker in holding}
+    gap = _gap(loads, _MIN_GAP_LEADERS) if loads else None
+    if gap is None:
+        return
+    most, least = gap
+    displaced = unexplained.take_check("no-preferred-leader")
+    if displaced:
+        remedy = change_remedy("elect the preferred leaders", "partition elect", preferred=True, everywhere=True)
+    elif any(entry.leader == most and least in entry.isr for entry in partitions):
+        remedy = change_remedy("balance the leaders", "reassign execute", leaders=True)
+    else:
+        return
+    yield cause(
+        "uneven-brokers",
+        "info",
+        "cluster",
+        "Partition leaders are spread unevenly",
+        f"broker {most} leads {counted(loads[most], 'partition')}, broker {least} leads {loads[least]:,}",
+        hint="leaders serve all producers and most consumers, so spread the leaders over the brokers",
+        effects=effects_of(displaced),
+        remedies=[remedy],
+        variant="leaders",
+    )

@@ -1,0 +1,212 @@
+"""The data from which causes are worked out, and the findings that no cause has explained yet."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.groups.unread_count import count_unread
+from logctl.admin.health.causes.model import LEVELS, Level
+from logctl.admin.health.findings import HealthFinding, HealthThresholds
+from logctl.admin.listings.cells import subject_text
+from logctl.admin.nodes.cluster_view import ClusterView
+from logctl.admin.topics.unread import UnreadCount
+from logctl.admin.wording import counted, listed
+
+if TYPE_CHECKING:
+    from logctl.admin.groups.dead_letters import DeadLetterTopic
+    from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+    from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.admin.health.causes.growth import Growth
+    from logctl.admin.health.causes.mutes import Mute
+    from logctl.common.errors import LogctlError
+    from logctl.common.node_description import LocalNode
+    from logctl.local.node_faults import NodeFault
+
+
+class LocalRetention(NamedTuple):
+    """Of a tiered topic; -1 is no limit. `uploads`: False once they are stopped. `is_stuck`: uploads fail or are
+    stalled, where that was read. `copy_lag_*`: the size and age that a segment waits for before its upload."""
+
+    retention_ms: int = -1
+    retention_bytes: int = -1
+    uploads: bool = True
+    is_stuck: bool = False
+    copy_lag_ms: int = 0
+    copy_lag_bytes: int = -1
+
+    @property
+    def frees_space(self) -> bool:
+        return self.uploads and not self.is_stuck
+
+
+class RetentionRules(NamedTuple):
+    """The settings of a topic that decide when records are deleted; -1 is no limit. `newest_ms`: the timestamp of
+    the topic's newest record, where it was read. `local`: None unless the topic is tiered. `limit_age_ms`: for how long
+    a monitor has seen the present size limit."""
+
+    deletes: bool = True
+    retention_ms: int = -1
+    retention_bytes: int = -1
+    segment_bytes: int = 1 << 30
+    delete_delay_ms: int = 60_000
+    check_interval_ms: int = 300_000
+    newest_ms: int | None = None
+    local: LocalRetention | None = None
+    limit_age_ms: int = 0
+
+    @property
+    def disk_limit_bytes(self) -> int:
+        """The limit of a replica on disk. Local retention removes only uploaded segments."""
+        return self.local.retention_bytes if self.local and self.local.frees_space else self.retention_bytes
+
+    @property
+    def delay_ms(self) -> int:
+        """The longest time until an expired segment frees its space."""
+        return self.check_interval_ms + self.delete_delay_ms
+
+
+class Backlog(NamedTuple):
+    """The partitions on which a group does not keep up. `quota`: names the quota that holds the group back."""
+
+    group: str
+    members: int
+    partitions: tuple[tuple[PartitionLag, LagVerdict], ...]
+    quota: str | None = None
+    unmeasured: tuple[PartitionLag, ...] = ()
+    """All partitions of the group that may hold records, and whose lag is unknown."""
+
+    def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
+        """Count the unread records of these partitions, and of the group's unmeasured partitions."""
+        return count_unread([*(entry for entry, _ in judged if not entry.is_unmeasured), *self.unmeasured])
+
+
+class ProducerQuota(NamedTuple):
+    """The default producer_byte_rate of clients. `set_ms`: when this machine set the rate, if it did so recently."""
+
+    rate: float
+    set_ms: int | None = None
+
+
+class EmergencyLimits(NamedTuple):
+    """A short retention that this machine set on a topic. `former`: the values before; None for an inherited value."""
+
+    set_ms: int
+    settings: Mapping[str, str]
+    former: Mapping[str, str | None]
+
+
+class Evidence(NamedTuple):
+    """`complete`: all health checks ran, so causes without a check are wanted too. `growth`: by broker and log
+    directory. `local`: the cluster's nodes on this machine, and `faults`: why they are down; `machines`: the node ids
+    in the context's inventory. `emptied`: the nodes on this machine that have lost their log directory.
+    `has_groups`: the lag of the groups could be read. `unassigned_groups`: share and streams groups whose members get
+    no work. `dead_letter_topics`: by share group."""
+
+    view: ClusterView
+    findings: Sequence[HealthFinding]
+    now_ms: int
+    limits: HealthThresholds = HealthThresholds()
+    complete: bool = True
+    backlogs: Sequence[Backlog] = ()
+    growth: Mapping[tuple[int, str], Growth] = MappingProxyType({})
+    retention: Mapping[str, RetentionRules] = MappingProxyType({})
+    partition_bytes: Mapping[tuple[str, int], int] = MappingProxyType({})
+    local: Mapping[int, LocalNode] = MappingProxyType({})
+    suspended: frozenset[int] = frozenset()
+    machines: frozenset[int] = frozenset()
+    faults: Mapping[int, NodeFault] = MappingProxyType({})
+    producer_quota: ProducerQuota | None = None
+    emptied: Mapping[int, LocalNode] = MappingProxyType({})
+    mutes: Mapping[str, Mute] = MappingProxyType({})
+    unread: Mapping[str, LogctlError] = MappingProxyType({})
+    """Why data is missing, by a plural noun such as 'consumer groups'."""
+    all_read_ms: int | None = None
+    """The time of the last round in which nothing was unread."""
+    has_groups: bool = True
+    is_single_run: bool = False
+    """No watcher will take a further sample."""
+    emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
+    unassigned_groups: Sequence[GroupLag] = ()
+    dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
+    share_groups: Sequence[GroupLag] = ()
+
+
+class Unexplained:
+    """The findings of a view; each cause takes out the findings that it explains."""
+
+    def __init__(self, findings: Iterable[HealthFinding]) -> None:
+        self.findings = list(findings)
+
+    def take(self, explains: Callable[[HealthFinding], bool]) -> list[HealthFinding]:
+        taken: list[HealthFinding] = []
+        left: list[HealthFinding] = []
+        for finding in self.findings:
+            (taken if explains(finding) else left).append(finding)
+        self.findings = left
+        return taken
+
+    def take_check(self, *checks: str) -> list[HealthFinding]:
+        """The findings of these checks, except those that report a check that could not run."""
+        return self.take(lambda finding: finding.check in checks and finding.obstacle is None)
+
+
+PARTITION_FAULTS: Final = {
+    "offline-partitions": "without a leader",
+    "under-min-isr": "below min.insync.replicas",
+    "at-min-isr": "at min.insync.replicas",
+    "under-replicated": "under-replicated",
+    "internal-topics": "with fewer replicas than configured",
+}
+"""The checks that report one finding per topic, with the state of the partitions."""
+
+
+def severity_of(findings: Iterable[HealthFinding], at_least: Level = "info") -> Level:
+    return min((at_least, *(finding.severity.value for finding in findings)), key=LEVELS.index)
+
+
+def extent_of(findings: Iterable[HealthFinding]) -> int:
+    """Count the affected partitions, and each finding that is not about partitions."""
+    return sum(finding.partitions or 1 for finding in findings)
+
+
+def by_check(findings: Iterable[HealthFinding]) -> dict[str, list[HealthFinding]]:
+    grouped: dict[str, list[HealthFinding]] = {}
+    for finding in findings:
+        grouped.setdefault(finding.check, []).append(finding)
+    return grouped
+
+
+def effects_of(findings: Sequence[HealthFinding]) -> list[str]:
+    """The findings as a few lines, however many topics they concern."""
+    effects = []
+    for check, found in by_check(finding for finding in findings if finding.obstacle is None).items():
+        if check in PARTITION_FAULTS:
+            effects.append(f"{partitions_text(found)}: {topics_text(found)}")
+        else:
+            effects += [finding_text(finding) for finding in found[:3]]
+            if len(found) > 3:
+                effects.append(f"not shown: {counted(len(found) - 3, 'more finding')} of health check '{check}'")
+    skipped = dict.fromkeys(finding.check for finding in findings if finding.obstacle is not None)
+    return effects + ([f"health checks that could not run: {', '.join(skipped)}"] if skipped else [])
+
+
+def partitions_text(findings: Sequence[HealthFinding]) -> str:
+    """The findings of one check in PARTITION_FAULTS: '78 partitions under-replicated'."""
+    count = sum(finding.partitions for finding in findings)
+    return f"{counted(count, 'partition')} {PARTITION_FAULTS[findings[0].check]}"
+
+
+def topics_text(findings: Iterable[HealthFinding]) -> str:
+    """Internal topics come last."""
+    names = sorted(map(topic_of, findings), key=lambda name: name.startswith("__"))
+    return listed(names)
+
+
+def topic_of(finding: HealthFinding) -> str:
+    return finding.name
+
+
+def finding_text(finding: HealthFinding) -> str:
+    return finding.sentence if finding.subject == "cluster" else f"{subject_text(finding.subject)}: {finding.sentence}"

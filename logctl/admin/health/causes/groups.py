@@ -1,0 +1,390 @@
+"""Groups that are stalled, have stopped, fall behind, have left a topic, or lose unread records to retention.
+
+A share group is never offered a reset: that would deliver the finished records behind the new offset again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.configs.losses import SHORT_RETENTION_MS
+from logctl.admin.groups.dead_letters import TOPIC_SETTING
+from logctl.admin.groups.lag.verdict import MAX_POLL_S
+from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS, STALL_ADVICE
+from logctl.admin.groups.share_listing import given_up_text, latest_given_up
+from logctl.admin.health.causes.emergency_limits import restoring_remedies
+from logctl.admin.health.causes.evidence import Backlog, Evidence
+from logctl.admin.health.causes.expiry import expiry_threats
+from logctl.admin.health.causes.group_setup import setup_causes
+from logctl.admin.health.causes.merging import with_groups_merged
+from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
+from logctl.admin.health.causes.settings import duration_setting
+from logctl.admin.listings.units import duration_text, rate_count_text
+from logctl.admin.plugins import hooks
+from logctl.admin.wording import counted, listed
+
+if TYPE_CHECKING:
+    from logctl.admin.groups.lag.measure import PartitionLag
+    from logctl.admin.groups.lag.verdict import LagVerdict
+
+    Judged = tuple[PartitionLag, LagVerdict]
+
+_HOUR_MS: Final = 3_600_000
+_SHOWN_PARTITIONS: Final = 5
+_STALL_TITLES: Final[Mapping[str | None, str]] = {
+    "never-committed": "is stalled before its first commit",
+    "restarting": "is stalled and keeps restarting",
+    "rebalancing": "keeps rebalancing",
+}
+
+
+def group_causes(evidence: Evidence) -> Iterator[Cause]:
+    """Yield the causes of groups. Only notes are merged, so that each warning can be found and muted."""
+    by_kind: dict[str, list[Cause]] = {}
+    for found in (*setup_causes(evidence), *_given_up(evidence)):
+        by_kind.setdefault(found["kind"], []).append(found)
+    for whole in evidence.backlogs:
+        backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
+        losing = _lost(backlog) or _about_to_lose(evidence, backlog)
+        standing = _full_window(evidence, backlog) or _throttled(backlog) or _stalled(evidence, backlog)
+        if not (standing or losing):
+            standing = _stopped(evidence, backlog) or _slow(backlog) or _suspected(evidence, backlog)
+        for found in filter(None, (standing, losing, _redelivering(backlog), _unsubscribed(whole))):
+            for amend in hooks(lambda plugin: plugin.amend_group_cause):
+                amend(found, backlog.group)
+            by_kind.setdefault(found["kind"], []).append(found)
+    for causes in by_kind.values():
+        notes = []
+        for entry in causes:
+            if entry["severity"] == "info" and entry["name"] not in evidence.mutes:
+                notes.append(entry)
+            else:
+                yield entry
+        yield from with_groups_merged(notes)
+
+
+# -- a committed offset that does not move -----------------------------------------------------------------------------
+
+
+def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """Return the cause for stalled partitions. A skip is offered only where the record is the likely fault: the
+    consumer reads other partitions, restarts at this record, or has taken longer than a poll may."""
+    stuck = [judged for judged in backlog.partitions if judged[1].word == "stalled"]
+    if not stuck:
+        return None
+    entry, verdict = _oldest(stuck)
+    hint = STALL_ADVICE.get(verdict.progress, "check the consumer's log for an error at the committed offset")
+    if verdict.progress == "stuck-consumer":
+        hint += "; the consumer commits in none of its partitions, so it may also hang or have stopped polling"
+    remedies = _record_remedies(backlog, entry)
+    is_at_fault = verdict.progress in ("stuck-partition", "restarting") or verdict.still_s >= MAX_POLL_S
+    if verdict.progress in STALL_ADVICE:
+        remedies = [read_remedy("show the group's members", ["group", "members", *positional(backlog.group)])]
+    elif is_at_fault and entry.oldest_offset is not None and not entry.is_shared:
+        remedies.append(
+            _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
+        )
+        if backlog.members:
+            hint += (
+                "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
+                "--remove-members`; the removed members then rejoin, which rewinds those that have read past "
+                "their commit"
+            )
+    return cause(
+        "group-stalled",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} {_STALL_TITLES.get(verdict.progress, 'is stalled')}",
+        _position_text(evidence, backlog, stuck),
+        hint=hint,
+        effects=_partition_effects(stuck),
+        remedies=remedies,
+        since_ms=evidence.now_ms - round(verdict.still_s * 1000),
+    )
+
+
+def _suspected(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """Return a note on the partitions whose commit is overdue, before the samples suffice for a verdict."""
+    overdue = [judged for judged in backlog.partitions if judged[1].progress == "overdue"]
+    if not overdue:
+        return None
+    return cause(
+        "group-stalled",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} may be stalled",
+        _position_text(evidence, backlog, overdue),
+        hint="the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict",
+        effects=_partition_effects(overdue),
+        remedies=_record_remedies(backlog, _oldest(overdue)[0]),
+    )
+
+
+def _position_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:
+    entry, verdict = _oldest(stuck)
+    more = f" and {len(stuck) - 1:,} more" if len(stuck) > 1 else ""
+    if entry.committed is None:
+        return f"in {_name(entry)}{more}, {verdict.reason}"
+    return f"at {_name(entry)} offset {_next_offset(entry):,}{more}, {_unread_text(evidence, backlog, stuck)}"
+
+
+def _full_window(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """Removing the holder from the group is no remedy: the leader keeps the member's locks."""
+    held = [judged for judged in backlog.partitions if judged[1].word == "window-full"]
+    if not held:
+        return None
+    entry, verdict = _oldest(held)
+    return cause(
+        "group-window-full",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} has a full window",
+        f"in {_name(entry)}, {verdict.reason}",
+        hint="the member must accept or reject the record; otherwise the record is delivered again when its lock "
+        "expires, up to share.delivery.count.limit. A higher share.partition.max.record.locks lets more records pass",
+        effects=_partition_effects(held),
+        remedies=_record_remedies(backlog, entry),
+        since_ms=evidence.now_ms - round(verdict.still_s * 1000) if verdict.still_s else None,
+    )
+
+
+def _position(entry: PartitionLag) -> int:
+    """Return the committed offset, or the first offset of a partition without a commit."""
+    return (entry.start or 0) if entry.committed is None else entry.committed
+
+
+def _next_offset(entry: PartitionLag) -> int:
+    """Transaction markers, aborted batches and compaction gaps may lie between the committed offset and the record."""
+    return _position(entry) if entry.oldest_offset is None or entry.front_until is not None else entry.oldest_offset
+
+
+def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """A group whose topics receive no records may be a finished batch job, and a group that has just
+    lost its members may be restarting: neither is a fault."""
+    stuck = [judged for judged in backlog.partitions if judged[1].word == "stopped"]
+    if backlog.members or not stuck:
+        return None
+    is_written = any(verdict.produce_rate or verdict.progress == "lag-growing" for _, verdict in stuck)
+    is_lasting = any(verdict.is_confirmed for _, verdict in stuck)
+    return cause(
+        "group-stopped",
+        "warning" if is_written and is_lasting else "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} has no members",
+        f"no members, {_unread_text(evidence, backlog, stuck)}",
+        hint="start the group's consumers; if the group is a job that runs at intervals, mute this cause",
+        effects=_partition_effects(stuck),
+        remedies=_record_remedies(backlog, _oldest(stuck)[0]),
+    )
+
+
+def _oldest(stuck: Sequence[Judged]) -> Judged:
+    return min(stuck, key=lambda judged: (judged[0].oldest_ms is None, judged[0].oldest_ms or 0, -(judged[0].lag or 0)))
+
+
+def _growth(stuck: Sequence[Judged]) -> float:
+    return sum(verdict.produce_rate or 0.0 for _, verdict in stuck)
+
+
+def _unread_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:
+    unread, growth = backlog.unread(stuck), _growth(stuck)
+    oldest_ms = _oldest(stuck)[0].oldest_ms
+    if growth:
+        return f"{unread.text} (+{rate_count_text(growth)})"
+    oldest = "the oldest at least" if any(entry.front_until is not None for entry, _ in stuck) else "the oldest"
+    age = "" if oldest_ms is None else f", {oldest} {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
+    return f"{unread.text}{age}"
+
+
+def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
+    effects = [f"{_name(entry)}: {_partition_text(entry)}" for entry, _ in stuck[:_SHOWN_PARTITIONS]]
+    return effects + ([counted(len(stuck) - len(effects), "more partition")] if len(stuck) > len(effects) else [])
+
+
+def _partition_text(entry: PartitionLag) -> str:
+    if entry.lag is None:
+        return "never committed"
+    if entry.lost:
+        return f"{counted(entry.lost, 'record')} deleted before being read by the group"
+    return f"{counted(entry.lag or 0, 'record')} unread from offset {_position(entry):,}"
+
+
+def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
+    if entry.lag is None:
+        return []
+    if entry.front_until is not None:
+        peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
+        return [read_remedy("show the records that may be unfinished", peek)]
+    return [_show_record("show the next unread record", entry.topic, entry.partition, _next_offset(entry))]
+
+
+def _show_record(label: str, topic: str, number: int, offset: int) -> Remedy:
+    words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
+    words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
+    return read_remedy(label, words, {"topic": topic, "partition": number, "offset": offset})
+
+
+def _reset(label: str, backlog: Backlog, topics: list[str], **target: object) -> Remedy:
+    if backlog.members:
+        target["remove_members"] = True
+    return change_remedy(label, "group reset", groups=[backlog.group], topic=topics, **target)
+
+
+def _name(entry: PartitionLag) -> str:
+    return f"{entry.topic}:{entry.partition}"
+
+
+# -- a group that reads too little -------------------------------------------------------------------------------------
+
+
+def _throttled(backlog: Backlog) -> Cause | None:
+    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind", "stalled")]
+    if not (slow and backlog.quota):
+        return None
+    return cause(
+        "group-falling-behind",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is held back by a quota",
+        f"its members have reached the {backlog.quota}",
+        hint="raise the quota, or give the consumers a client id of their own",
+        effects=_partition_effects(slow),
+        remedies=[read_remedy("list the quotas", ["quota", "list"])],
+    )
+
+
+def _slow(backlog: Backlog) -> Cause | None:
+    slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
+    if not slow:
+        return None
+    unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
+    is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
+    progress = slow[0][1].progress
+    return cause(
+        "group-falling-behind",
+        "warning" if is_growing or progress == "rebalancing" else "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} {_STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
+        unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
+        hint=STALL_ADVICE.get(progress, MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS),
+        effects=_partition_effects(slow),
+    )
+
+
+def _redelivering(backlog: Backlog) -> Cause | None:
+    repeating = [judged for judged in backlog.partitions if judged[1].word == "redelivering"]
+    if not repeating:
+        return None
+    effects = [f"{_name(entry)}: {verdict.reason}" for entry, verdict in repeating[:_SHOWN_PARTITIONS]]
+    return cause(
+        "group-redelivering",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} gets many records again",
+        effects[0],
+        hint=FEWER_REDELIVERIES,
+        effects=effects[1:],
+    )
+
+
+def _given_up(evidence: Evidence) -> Iterator[Cause]:
+    """Yield the share groups that gave up a record in the last hour, and have no dead-letter topic that works."""
+    for lag in evidence.share_groups:
+        name, latest = lag.group.name, latest_given_up(lag.partitions)
+        dead_letters = evidence.dead_letter_topics.get(name)
+        if latest is None or latest[1].latest_age_ms >= _HOUR_MS or (dead_letters and not dead_letters.fault):
+            continue
+        entry, given_up = latest
+        yield cause(
+            "group-gave-up",
+            "warning",
+            f"group {name}",
+            f"Group {name} has given up records",
+            given_up_text(lag.partitions),
+            hint="the brokers' logs have all offsets; produce these records again to retry them, and set the group's "
+            f"{TOPIC_SETTING} to collect later ones. That setting ends this warning, as does an hour without such a "
+            "record",
+            remedies=[_show_record("show the latest record", entry.topic, entry.partition, given_up.latest_offset)],
+        )
+
+
+def _unsubscribed(backlog: Backlog) -> Cause | None:
+    left = [judged for judged in backlog.partitions if judged[1].word == "unsubscribed"]
+    if not left:
+        return None
+    topics = sorted({entry.topic for entry, _ in left})
+    unmeasured = tuple(entry for entry in backlog.unmeasured if entry.topic in topics)
+    return cause(
+        "group-unsubscribed",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is unsubscribed from {listed(topics)}",
+        f"no member subscribes, {backlog._replace(unmeasured=unmeasured).unread(left).text}",
+        hint="start the consumer that reads these records, or delete the offsets if the group no longer needs them",
+        effects=_partition_effects(left),
+        remedies=[change_remedy("delete the offsets", "group delete-offsets", group=backlog.group, topic=topics)],
+    )
+
+
+# -- retention ---------------------------------------------------------------------------------------------------------
+
+
+def _lost(backlog: Backlog) -> Cause | None:
+    behind = [judged for judged in backlog.partitions if judged[0].lost]
+    if not behind:
+        return None
+    numbers: dict[str, list[str]] = {}
+    for entry, _ in behind:
+        numbers.setdefault(entry.topic, []).append(str(entry.partition))
+    topics = [f"{topic}:{','.join(partitions)}" for topic, partitions in numbers.items()]
+    lost = sum(entry.lost for entry, _ in behind)
+    hint = (
+        "after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "
+        "'latest' also skips the unread records that still exist"
+    )
+    remedies = [_reset("move the consumer group to the earliest offset", backlog, topics, to_earliest=True)]
+    if behind[0][0].is_shared:
+        hint, remedies = "extend the retention; the share group resumes at the first offset by itself", []
+    elif all(entry.skipped for entry, _ in behind):
+        hint = "the consumers have resumed; with auto.offset.reset=latest they have also skipped records that still "
+        hint, remedies = f"{hint}exist, which `logctl group reset --to-earliest` delivers", []
+    return cause(
+        "group-losing-records",
+        "critical" if backlog.members else "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} has lost unread records",
+        f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
+        f"deleted before being read by group {backlog.group}",
+        hint=hint,
+        effects=_partition_effects(behind),
+        remedies=remedies,
+        extent=2,  # a mute of the warning before the loss must not cover the loss
+    )
+
+
+def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    threats = expiry_threats(
+        backlog, evidence.retention, evidence.partition_bytes, evidence.now_ms, evidence.is_single_run
+    )
+    if not threats:
+        return None
+    topic, left_ms, limit, longer, is_confirmed = threats[0]
+    for threat in threats:
+        longer = threat.longer | longer if threat.topic == topic else longer
+    if 0 <= evidence.retention[topic].retention_ms < SHORT_RETENTION_MS:
+        longer.setdefault("retention.ms", duration_setting(SHORT_RETENTION_MS))
+    remedies = [change_remedy(f"extend the retention of {topic}", "config set", topic=[topic], settings=longer)]
+    if topic in evidence.emergency_limits:
+        remedies = restoring_remedies(topic, evidence.emergency_limits[topic])
+    when = "soon" if left_ms is None else f"in {duration_text(left_ms)}" if left_ms >= 1000 else "at any time"
+    return cause(
+        "group-losing-records",
+        "warning" if is_confirmed else "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} may lose unread records",
+        f"retention ({limit}) may delete unread records of topic {topic} {when}",
+        hint=f"extend the retention of topic {topic}, then {'add' if backlog.members else 'start the'} consumers",
+        effects=_partition_effects([judged for judged in backlog.partitions if judged[0].topic == topic]),
+        remedies=remedies,
+    )

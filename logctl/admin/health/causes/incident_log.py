@@ -1,0 +1,162 @@
+"""Follows the incidents of one cluster from round to round, and describes them as rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import datetime
+from functools import partial
+from typing import Any, Final
+
+from logctl.admin.changes.history import DONE, HANDED_OVER, JournalledPlan, read_history
+from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.registry import find
+from logctl.admin.health.causes.evidence import Evidence
+from logctl.admin.health.causes.incidents import (
+    ACTIVE,
+    RECOVERING,
+    RESOLVED,
+    HealthRound,
+    Incident,
+    MadeChange,
+    advance,
+    meaning,
+    options_of,
+)
+from logctl.admin.health.causes.model import Cause
+from logctl.admin.health.causes.recovery import measure_recovery
+from logctl.admin.listings.units import duration_text
+from logctl.admin.nodes.cluster_view import ClusterView, missing
+from logctl.admin.plugins import plugins
+from logctl.common.errors import LogctlError
+
+_TITLES: Final[dict[str, tuple[str, ...]]] = {
+    "broker-down": ("{Subject} is back", "{Subject} was down"),
+    "disk-filling": ("Disk of {subject} is recovering", "Disk of {subject} was filling"),
+    "group-stalled": ("{Subject} is recovering", "{Subject} was stalled"),
+    "group-window-full": ("{Subject} is recovering", "{Subject} had a full window"),
+    "group-not-ready": ("{Subject} is recovering", "{Subject} was not ready"),
+    "group-stopped": ("{Subject} is recovering", "{Subject} had no members"),
+    **{
+        kind: check.incident_titles
+        for plugin in plugins()
+        if (check := plugin.check) and check.incident_titles
+        for kind in check.cause_kinds
+    },
+}
+"""Kind of cause -> its title while recovering, and when resolved."""
+_OUT_OF_SYNC: Final = "other cluster replication"
+
+
+class IncidentLog:
+    """Reads this machine's journal, which ticks off the steps, only when the journal has changed."""
+
+    def __init__(self) -> None:
+        self._incidents: list[Incident] = []
+        self._journal_state: object = None
+        self._changes: list[MadeChange] = []
+
+    def add(self, evidence: Evidence, causes: Sequence[Cause]) -> list[dict[str, Any]]:
+        """Take the next round, and return a row for each incident."""
+        if self._is_catching_up(evidence.view, causes):
+            causes = [cause for cause in causes if cause["name"] != _OUT_OF_SYNC]
+        with suppress(LogctlError, OSError):
+            self._read_changes(evidence.view.cluster_id)
+        health = HealthRound(evidence.now_ms, causes, partial(measure_recovery, evidence), self._changes)
+        self._incidents = advance(self._incidents, health)
+        return [incident_row(incident) for incident in self._incidents]
+
+    def add_silence(self, cause: Cause, now_ms: int) -> None:
+        """Take a round in which no broker answered."""
+        self._incidents = advance(self._incidents, HealthRound(now_ms, [cause], lambda incident: None))
+
+    def _is_catching_up(self, view: ClusterView, causes: Sequence[Cause]) -> bool:
+        """Whether only brokers that have just returned are out of sync: that is their recovery, and no new incident."""
+        if not any(cause["name"] == _OUT_OF_SYNC and cause["severity"] != "critical" for cause in causes):
+            return False
+        ongoing = [incident.cause for incident in self._incidents if incident.state != RESOLVED]
+        returned = {cause["subject"] for cause in ongoing if cause["kind"] == "broker-down"}
+        partitions = (partition for topic in view.topics.values() for partition in topic.partitions)
+        lagging = {f"broker {broker}" for partition in partitions for broker in missing(partition)}
+        return bool(lagging) and lagging <= returned and all(cause["name"] != _OUT_OF_SYNC for cause in ongoing)
+
+    def _read_changes(self, cluster_id: str | None) -> None:
+        ongoing = [incident for incident in self._incidents if incident.state != RESOLVED and not incident.is_note]
+        commands = {command for incident in ongoing for step in incident.steps if (command := step.remedy["change"])}
+        if not commands:
+            return
+        journal = Journal()
+        status = journal.path.stat()
+        if self._journal_state == (state := (status.st_size, status.st_mtime_ns, commands)):
+            return
+        self._journal_state = state
+        actions = {command: set(find(*command.split(" ", 1)).actions.split()) for command in commands}
+        since_ms = min(incident.seen_ms for incident in ongoing)
+        changes = []
+        for plan in read_history(journal).records:
+            is_made = plan.state in (DONE, HANDED_OVER) and plan.cluster_id in (cluster_id, None) and not plan.undoes
+            with suppress(LogctlError, ValueError):
+                if is_made and _ended_ms(plan) >= since_ms:
+                    changes.append(_made_change(plan, actions))
+        self._changes = changes
+
+
+def _ended_ms(plan: JournalledPlan) -> int:
+    return int(datetime.fromisoformat(plan.changed_at).timestamp() * 1000) + 999  # the journal may lack milliseconds
+
+
+def _made_change(plan: JournalledPlan, actions: dict[str, set[str]]) -> MadeChange:
+    content = plan.plan()
+    planned = {step.action for step in content.steps}
+    resources = {change.resource for change in content.changes}.union(*(step.about for step in content.steps))
+    return MadeChange(
+        _ended_ms(plan),
+        plan.title,
+        frozenset(command for command, of_command in actions.items() if planned & of_command),
+        tuple(sorted(resource.name for resource in resources)),
+        frozenset(
+            name
+            for _, before, after in content.changes
+            for part in ("configs", "limits")
+            for name, value in (after or {}).get(part, {}).items()
+            if value != (before or {}).get(part, {}).get(name)
+        ),
+        frozenset(options_of(plan.command)),
+    )
+
+
+def incident_row(incident: Incident) -> dict[str, Any]:
+    """Return the cause with the incident's name, state, times, progress and steps, as JSON. A step that was never done
+    and no longer applies is left out. `meaning` changes when a key of the row may start another remedy."""
+    steps = [step for step in incident.steps if step.is_offered or step.done_by]
+    cause, done = incident.cause, sorted(step.done_by for step in incident.steps if step.done_by)
+    left = "" if incident.left_ms is None else f", {duration_text(max(1, incident.left_ms // 1000) * 1000)} left"
+    return {
+        **cause,
+        "name": incident.name,
+        "cause_name": cause["name"],
+        "title": _title(incident),
+        "state": incident.state,
+        "is_note": incident.is_note,
+        "began_ms": cause["since_ms"] or incident.seen_ms,
+        "ended_ms": incident.ended_ms,
+        "progress": "cannot be checked now" if incident.is_unchecked else incident.progress + left,
+        "resolved_by": list(dict.fromkeys(change.title for change in done)),
+        "remedies": [
+            {**step.remedy, "is_offered": step.is_offered, "is_done": step.done_by is not None} for step in steps
+        ],
+        "meaning": [" ".join(meaning(step.remedy)) for step in steps if not step.done_by],
+    }
+
+
+def _title(incident: Incident) -> str:
+    cause, subject = incident.cause, incident.cause["subject"]
+    if incident.state == ACTIVE:
+        return cause["title"]
+    if cause["kind"] == "broker-down" and subject == "cluster":
+        return "No broker answered"
+    if incident.is_note or cause["kind"] not in _TITLES or " " not in subject:
+        return f"Ended: {cause['title']}"
+    recovering, resolved = _TITLES[cause["kind"]]
+    title = recovering if incident.state == RECOVERING else resolved
+    return title.format(subject=subject, Subject=subject[0].upper() + subject[1:])

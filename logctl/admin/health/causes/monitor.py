@@ -1,0 +1,227 @@
+"""Reads a cluster round after round for `cluster health`: the view, the findings, and the causes."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
+from logctl.admin.health.causes.brokers import down_brokers
+from logctl.admin.health.causes.diagnosis import causes_of
+from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
+from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, ProducerQuota, RetentionRules
+from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
+from logctl.admin.health.causes.model import Cause
+from logctl.admin.health.causes.mutes import read_mutes
+from logctl.admin.health.causes.producer_quota import QuotaReader
+from logctl.admin.health.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
+from logctl.admin.health.causes.volumes import filling_volumes
+from logctl.admin.health.checks import CHECKS
+from logctl.admin.health.findings import HealthThresholds
+from logctl.admin.health.monitor import HealthReport
+from logctl.admin.nodes.cluster_view import ClusterView, log_dir_paths, missing
+from logctl.admin.nodes.local_node import emptied_beside
+from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.plugins import hooks
+from logctl.admin.topics.segment_size import effective_segment_bytes
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.reading import together
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.idle_backoff import FOR_FIGURES
+from logctl.local import known_folders, local_nodes
+from logctl.local.node_faults import faults_of
+
+_PATIENCE_S: Final = 10.0
+_GROUPS: Final = "consumer groups"
+_LAG_REUSE: Final = 25
+"""The lag is reused for this multiple of the CPU time that it took to read."""
+
+
+class CauseMonitor:
+    """Works out the causes of each report of a HealthMonitor. Unless all checks run, no group is read."""
+
+    def __init__(
+        self,
+        checks: Sequence[str] = tuple(CHECKS),
+        limits: HealthThresholds | None = None,
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        self._complete = set(checks) == CHECKS.keys()
+        self._limits = limits or HealthThresholds()
+        self._clock = clock
+        self._meter = GrowthMeter()
+        self._reader = BacklogReader()
+        self._quotas = QuotaReader()
+        self._emergency_limits = EmergencyLimitReader()
+        self._reuse = Reuse()
+        self._groups = GroupReadings()
+        self._retention: Mapping[str, RetentionRules] = {}
+        self._tiered_sizes: Mapping[tuple[str, int], int] = {}
+        self._limits_seen_ms: dict[tuple[str, int], int] = {}
+        """By topic and size limit."""
+        self._log_dirs: object = None
+        self._log_dir_paths: set[str] = set()
+        self._since_ms: dict[str, int | None] | None = None
+        self._has_groups = False
+        self._unread: dict[str, LogctlError] = {}
+        self.evidence: Evidence | None = None
+        """Of the last round."""
+
+    def causes(self, session: Session, report: HealthReport) -> list[Cause]:
+        """Return the causes. Data that cannot be read is named in `evidence.unread` and in a cause of its own."""
+        view, cluster = report.view, session.cluster
+        if view.log_dirs is not self._log_dirs:
+            self._log_dirs = view.log_dirs
+            self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
+            self._log_dir_paths.update(log_dir_paths(view))
+        quota, limits = together(
+            cluster,
+            lambda: self._read_groups(cluster, view, _share_of(session.deadline), session.watched),
+            lambda: self._read_left_remedies(cluster, view, session.deadline),
+        )[1]
+        now_ms = int(self._clock() * 1000)
+        evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, **self._groups._asdict())
+        evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
+        evidence = evidence._replace(is_single_run=not session.watched, producer_quota=quota, emergency_limits=limits)
+        with self._reading("retention settings"):
+            evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
+        if any(finding.serious for finding in report.findings) or view.certificate_days:
+            evidence = self._with_nodes(session, evidence)
+        try:
+            evidence = evidence._replace(mutes=read_mutes(view.cluster_id, now_ms))
+        except LogctlError as error:
+            session.front_end.warn(error.with_hint())
+        earlier_ms = self.evidence.all_read_ms if self.evidence else None
+        evidence = evidence._replace(unread=dict(self._unread), all_read_ms=earlier_ms if self._unread else now_ms)
+        self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
+        return self._dated(causes_of(self.evidence), now_ms)
+
+    @contextmanager
+    def _reading(self, name: str) -> Iterator[None]:
+        """Keep the block's error under this name until the next attempt. A missing API is no error."""
+        self._unread.pop(name, None)
+        try:
+            yield
+        except LogctlError as error:
+            if not isinstance(error, NotOffered):
+                self._unread[name] = error
+
+    def _read_left_remedies(
+        self, cluster: Cluster, view: ClusterView, deadline: Deadline
+    ) -> tuple[ProducerQuota | None, Mapping[str, EmergencyLimits]]:
+        """Return the quota and the retention limits that remedies for a filling volume have left in force."""
+        now_ms, quota = int(self._clock() * 1000), None
+        if self._complete and not down_brokers(view) & view.brokers.keys():
+            with suppress(LogctlError):
+                quota = self._quotas.read(cluster, now_ms, _share_of(deadline))
+            with suppress(LogctlError, OSError):
+                return quota, self._emergency_limits.read(cluster, now_ms, _share_of(deadline))
+        return quota, {}
+
+    def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline, is_watcher: bool) -> None:
+        """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
+        if not self._complete or self._reuse.is_fresh("lag", view.taken_s):
+            return
+        self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
+        if silent := down_brokers(view) & view.brokers.keys():
+            self._unread[_GROUPS] = view.silent[min(silent)]
+            self._reader.skip()
+            return
+        before_bytes = cluster.client.traffic_bytes
+        with self._reading(_GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
+            groups = self._reader.read(cluster, deadline, is_watcher=is_watcher)
+            if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
+                self._unread[_GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
+            backlogs = groups.backlogs
+            for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
+                backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)
+            self._groups, self._has_groups = groups._replace(backlogs=backlogs), True
+            topics = {entry.topic for backlog in backlogs for entry, _ in backlog.partitions}
+            self._retention = self._reader.retention(cluster, topics, deadline)
+            self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
+        positions = None if _GROUPS in self._unread else self._reader.positions
+        self._reuse.keep_if_idle(
+            "lag", view.taken_s, positions, cluster.client.traffic_bytes - before_bytes, FOR_FIGURES
+        )
+
+    def _with_limit_ages(self, evidence: Evidence) -> Evidence:
+        retention, seen_ms = {}, {}
+        for topic, rules in evidence.retention.items():
+            key = topic, rules.disk_limit_bytes
+            seen_ms[key] = self._limits_seen_ms.get(key, evidence.now_ms)
+            retention[topic] = rules._replace(limit_age_ms=evidence.now_ms - seen_ms[key])
+        self._limits_seen_ms = seen_ms
+        return evidence._replace(retention=retention)
+
+    def _with_nodes(self, session: Session, evidence: Evidence) -> Evidence:
+        local = known_folders.nodes_of_cluster(evidence.view.cluster_id, sorted(self._log_dir_paths))
+        suspended = frozenset(node_id for node_id, node in local.items() if local_nodes.is_suspended(node))
+        faults = faults_of(local.values())
+        with suppress(LogctlError):  # an unreadable nodes.json is reported by the next start
+            evidence = evidence._replace(emptied=emptied_beside(local))
+        return evidence._replace(local=local, suspended=suspended, machines=_machines(session), faults=faults)
+
+    def _dated(self, causes: list[Cause], now_ms: int) -> list[Cause]:
+        """A cause without a time of its own dates from the round in which it appeared, unless that is the first.
+        A missing right is no event, and has no time."""
+        before, is_first = self._since_ms or {}, self._since_ms is None
+        for found in causes:
+            appeared_ms = None if is_first or found["name"] in before or found["kind"] == "not-permitted" else now_ms
+            found["since_ms"] = before.get(found["name"]) or found["since_ms"] or appeared_ms
+        self._since_ms = {found["name"]: found["since_ms"] for found in causes}
+        return causes
+
+
+def _out_of_sync(view: ClusterView) -> frozenset[ReplicaId]:
+    return frozenset(
+        (broker, name, partition.number)
+        for name, topic in view.topics.items()
+        for partition in topic.partitions
+        if len(partition.isr) < len(partition.replicas)
+        for broker in missing(partition)
+    )
+
+
+def _share_of(deadline: Deadline) -> Deadline:
+    return deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
+
+
+def _with_volume_settings(cluster: Cluster, evidence: Evidence, deadline: Deadline) -> Evidence:
+    volumes = filling_volumes(evidence._replace(retention={}))
+    topics = evidence.view.topics
+    blamed = {volume.topic: volume.brokers for volume in volumes if volume.topic and volume.topic in topics}
+    growths = (evidence.growth.get((entry.broker, entry.path)) for volume in volumes for entry in volume.directories)
+    shrunk = {shrink.topic for growth in growths if growth for shrink in growth.shrinks} & topics.keys()
+    retention = {**evidence.retention, **read_retention(cluster, shrunk - blamed.keys(), deadline)}
+    for topic, found in read_retention(cluster, blamed, deadline).items():
+        timed = with_timing(cluster, topics[topic], found, blamed[topic], deadline)
+        directories = (entry for volume in volumes if volume.topic == topic for entry in volume.directories)
+        segment_bytes = effective_segment_bytes(cluster, timed.segment_bytes, directories)
+        retention[topic] = with_uploads(cluster, topic, timed._replace(segment_bytes=segment_bytes), deadline)
+    return evidence._replace(retention=retention)
+
+
+def _with_partition_sizes(evidence: Evidence, tiered: Mapping[tuple[str, int], int]) -> Evidence:
+    """Of the topics with a retention.bytes."""
+    limited = {topic for topic, retention in evidence.retention.items() if retention.retention_bytes >= 0}
+    directories = (entry for entries in evidence.view.log_dirs.values() for entry in entries) if limited else ()
+    replicas = (replica for entry in directories for replica in entry.replicas if replica.topic in limited)
+    by_size = sorted(replicas, key=lambda replica: replica.size_bytes)
+    local = {(entry.topic, entry.partition): entry.size_bytes for entry in by_size}
+    return evidence._replace(partition_bytes={**local, **tiered})
+
+
+def _machines(session: Session) -> frozenset[int]:
+    from logctl.admin.contexts.inventory import hosts_of
+
+    context = session.connection_settings.context
+    try:
+        hosts = hosts_of(context).values() if context is not None else ()
+    except LogctlError:
+        return frozenset()
+    return frozenset(host.node_id for host in hosts if host.node_id is not None)

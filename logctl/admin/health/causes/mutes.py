@@ -1,0 +1,144 @@
+"""Mutes: causes that the operator has set aside for a time, kept in a file on this machine.
+
+A mute belongs to a cluster id, so it applies with or without a context. It changes only how a cause is shown: verdicts,
+exit codes and the gates of changes ignore it.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.health.causes.model import KINDS, LEVELS, Cause, Level
+from logctl.admin.wording import listed
+from logctl.common.atomic_write import atomic_write
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.folders import NoHome, state_home
+
+_LONGEST_DAYS: Final = 3650
+_SAMPLED_KINDS: Final = ("group-stalled", "group-stopped", "group-falling-behind")
+
+
+class Mute(NamedTuple):
+    """`name`: of the cause. `severity` and `extent`: the worst state of the cause that the mute covers."""
+
+    name: str
+    until_ms: int
+    severity: Level = "warning"
+    extent: int = 1
+    reason: str = ""
+
+    def covers(self, cause: Cause) -> bool:
+        return LEVELS.index(cause["severity"]) >= LEVELS.index(self.severity) and cause["extent"] <= self.extent
+
+
+def mute_of(cause: Mapping[str, Any], until_ms: int) -> Mute:
+    """Return a mute for the cause in its present state. A note on a group becomes a warning as soon as more samples
+    confirm it, so its mute covers both."""
+    is_group_note = cause["kind"].startswith("group-") and cause["severity"] == "info"
+    return Mute(cause["name"], until_ms, "warning" if is_group_note else cause["severity"], cause["extent"])
+
+
+def mutes_for(wanted: str, causes: Sequence[Cause], until_ms: int) -> list[Mute]:
+    """Return mutes for the causes with this name or subject. A full name need not be among the causes, and neither
+    need a group: its faults that take several samples to see are then muted."""
+    if matching := [cause for cause in causes if wanted in (cause["name"], cause["subject"])]:
+        return [mute_of(cause, until_ms) for cause in matching]
+    kind, _, subject = wanted.partition(" ")
+    if kind == "group" and subject:
+        return [Mute(f"{sampled_kind} {wanted}", until_ms) for sampled_kind in _SAMPLED_KINDS]
+    if kind in KINDS and subject and (subject.startswith("group ") or not kind.startswith("group-")):
+        return [Mute(wanted, until_ms)]
+    reported = listed([repr(cause["name"]) for cause in causes], 10) if causes else "none"
+    raise OperationFailed(
+        f"no reported cause has the name or subject {wanted!r}",
+        f"give a full name, such as 'group-stopped group nightly'; causes reported now: {reported}",
+    )
+
+
+def mute_duration_ms(text: str) -> int:
+    """Parse the duration of a mute. Raises UsageError."""
+    duration_s = parse_duration_s(text)
+    if not 1 <= duration_s <= _LONGEST_DAYS * 86_400:
+        raise UsageError(f"a mute cannot last for {text}", f"give a duration from 1s to {_LONGEST_DAYS}d")
+    return round(duration_s * 1000)
+
+
+def with_mutes(causes: Iterable[Cause], mutes: Mapping[str, Mute]) -> list[Cause]:
+    """Return the causes with `muted_until_ms` set where a mute covers the cause."""
+    return [
+        {**cause, "muted_until_ms": mute.until_ms}
+        if (mute := mutes.get(cause["name"])) and mute.covers(cause)
+        else cause
+        for cause in causes
+    ]
+
+
+def read_mutes(cluster_id: str | None, now_ms: int) -> dict[str, Mute]:
+    """Return the cluster's mutes that are in force, by name. Raises OperationFailed if the file cannot be read."""
+    try:
+        return _read(_path(), now_ms).get(cluster_id or "", {})
+    except NoHome:
+        return {}
+
+
+def batch_jobs(cluster_id: str | None, now_ms: int) -> set[str]:
+    """Return the groups whose times without members are declared as usual. If the mutes cannot be read, which
+    `cluster health` reports, no group is."""
+    prefix = "group-stopped group "
+    try:
+        mutes = read_mutes(cluster_id, now_ms).values()
+    except OperationFailed:
+        return set()
+    return {
+        mute.name.removeprefix(prefix) for mute in mutes if mute.name.startswith(prefix) and mute.severity != "info"
+    }
+
+
+def change_mutes(
+    cluster_id: str | None, now_ms: int, *, add: Iterable[Mute] = (), remove: Collection[str] = ()
+) -> None:
+    """Add and remove mutes of the cluster, and drop all expired mutes. Raises LogctlError."""
+    if not cluster_id:
+        raise OperationFailed("mutes are stored by cluster id, and this cluster reports no id")
+    path = _path()
+    try:
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with open(path.with_suffix(".lock"), "a") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            clusters = _read(path, now_ms)
+            kept = {name: mute for name, mute in clusters.get(cluster_id, {}).items() if name not in remove}
+            clusters[cluster_id] = kept | {mute.name: mute for mute in add}
+            stored = {key: [mute._asdict() for mute in mutes.values()] for key, mutes in clusters.items() if mutes}
+            atomic_write(path, json.dumps(stored, indent=2) + "\n", 0o600, durable=True)
+    except OSError as error:
+        hint = "make the folder writable, or set XDG_STATE_HOME to a writable folder"
+        raise OperationFailed(f"cannot write the mutes to {path}: {error.strerror}", hint) from None
+
+
+def _path() -> Path:
+    return state_home() / "mutes.json"
+
+
+def _read(path: Path, now_ms: int) -> dict[str, dict[str, Mute]]:
+    try:
+        return {
+            cluster_id: {mute.name: mute for mute in map(_parsed, entries) if mute.until_ms > now_ms}
+            for cluster_id, entries in json.loads(path.read_bytes()).items()
+        }
+    except (FileNotFoundError, NotADirectoryError):
+        return {}
+    except (OSError, ValueError, TypeError, KeyError, AttributeError) as error:
+        reason = error.strerror if isinstance(error, OSError) else "the file is damaged"
+        raise OperationFailed(f"cannot read the mutes in {path}: {reason}", "repair or delete the file") from None
+
+
+def _parsed(entry: Mapping[str, Any]) -> Mute:
+    mute = Mute(*(entry[field] for field in Mute._fields))
+    if tuple(map(type, mute)) != (str, int, str, int, str) or mute.severity not in LEVELS:
+        raise ValueError(entry)
+    return mute

@@ -1,0 +1,97 @@
+"""Transactions that hold read_committed consumers back."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from logctl.admin.health.broker_checks import transaction_severity
+from logctl.admin.health.causes.evidence import Evidence, Unexplained
+from logctl.admin.health.causes.model import Cause, Level, Remedy, cause, change_remedy, positional, read_remedy
+from logctl.admin.transactions.blocking import BlockingTransaction
+from logctl.admin.wording import counted, listed
+
+_SHOWN: Final = 5
+
+
+def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
+    """The oldest transactions of each kind; the others of that kind are merged into one cause. A transaction
+    that blocks a group is at least a warning."""
+    if not unexplained.take_check("open-transactions"):
+        return
+    by_kind: dict[str, list[Cause]] = {}
+    backlogs = (pair for backlog in evidence.backlogs for pair in backlog.partitions)
+    blocked = {entry[:2] for entry, verdict in backlogs if verdict.word == "blocked"}
+    for transaction in evidence.view.transactions:
+        if severity := transaction_severity(transaction, evidence.limits):
+            causes = by_kind.setdefault("hanging" if transaction.is_hanging else "open", [])
+            is_blocking = any(partition[:2] in blocked for partition in transaction.partitions)
+            level: Level = "warning" if is_blocking and severity.value == "info" else severity.value
+            causes.append(_cause(transaction, level, evidence.now_ms, len(causes) <= _SHOWN))
+    for causes in by_kind.values():
+        shown = len(causes) if len(causes) <= _SHOWN + 1 else _SHOWN
+        yield from causes[:shown]
+        if causes[shown:]:
+            yield _merged(causes[shown:])
+
+
+def _cause(transaction: BlockingTransaction, severity: Level, now_ms: int, is_shown: bool) -> Cause:
+    partitions = transaction.partitions
+    effects = [partition.effect for partition in partitions[:_SHOWN]]
+    return cause(
+        "transaction-hanging" if transaction.is_hanging else "transaction-open",
+        severity,
+        transaction.subject,
+        _title(transaction),
+        transaction.sentence,
+        hint=_hint(transaction),
+        effects=effects + ([counted(len(partitions) - _SHOWN, "more partition")] if len(partitions) > _SHOWN else []),
+        remedies=_remedies(transaction) if is_shown else (),
+        since_ms=None if transaction.age_ms is None else now_ms - transaction.age_ms,
+    )
+
+
+def _title(transaction: BlockingTransaction) -> str:
+    if transaction.state is not None:
+        return f"Transaction {transaction.transactional_id} blocks consumers"
+    return f"A transaction {'hangs in' if transaction.is_hanging else 'blocks'} {transaction.partitions[0].name}"
+
+
+def _hint(transaction: BlockingTransaction) -> str:
+    """The hint of the finding, without the command that the remedy has."""
+    if transaction.is_hanging:
+        return (
+            "no coordinator will end the hanging transaction; "
+            f"an abort discards its records in partition {transaction.partitions[0].name}"
+        )
+    if transaction.state == "Ongoing":
+        return (
+            "before you terminate the open transaction, check whether its producer still runs: "
+            "terminating discards the transaction's records and fences the producer"
+        )
+    return transaction.hint
+
+
+def _remedies(transaction: BlockingTransaction) -> list[Remedy]:
+    topic, number, offset, _ = transaction.partitions[0]
+    name = transaction.transactional_id
+    if transaction.is_hanging:
+        return [change_remedy("abort the transaction", "txn abort", topic=topic, partition=number, start_offset=offset)]
+    if transaction.state == "Ongoing":
+        return [change_remedy("terminate the transaction", "txn terminate", transactional_id=name)]
+    if name is None:
+        return [read_remedy("show the producers", ["txn", "producers", "--open", *positional(topic)])]
+    return [read_remedy("show the transaction", ["txn", "describe", *positional(name)])]
+
+
+def _merged(causes: Sequence[Cause]) -> Cause:
+    is_hanging = causes[0]["kind"] == "transaction-hanging"
+    words = ["txn", "find-hanging", "--older-than", "1m"] if is_hanging else ["txn", "list", "--state", "Ongoing"]
+    return cause(
+        causes[0]["kind"],
+        causes[0]["severity"],
+        "cluster",
+        f"{len(causes):,} more transactions {'hang' if is_hanging else 'block consumers'}",
+        listed(found["subject"].partition(" ")[2] for found in causes),
+        remedies=[read_remedy("list the transactions", words)],
+    )

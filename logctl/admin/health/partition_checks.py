@@ -1,0 +1,178 @@
+"""The health checks of partitions and their replicas. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.admin.health.findings import (
+    FindingSeverity,
+    HealthFinding,
+    HealthThresholds,
+    finding_of,
+    first_ten,
+)
+from logctl.admin.health.rack_spread import crowded_partitions
+from logctl.admin.nodes.cluster_view import ClusterView, missing
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC
+
+_SET_ASIDE: Final = "a log that was damaged, or that the cluster no longer assigns to this broker"
+_UNCONFIRMED: Final = "records that the leader lacks (unacknowledged, unless another node lost data or was restored)"
+
+
+def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    hint = "start the brokers of the offline partitions; run `logctl partition list --offline` to find them"
+    yield from _by_topic(view, lambda _, one: one.leader is None, FindingSeverity.CRITICAL, "without a leader", hint)
+
+
+def stray_folders(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Yield a warning for each loss of records, and for each broker a note about its other stray folders."""
+    hint = "recover the records that you need (docs/guides/power-cut.md); removing the folder ends this finding"
+    others: dict[tuple[int, str], list[str]] = {}
+    for stray in view.storage_faults.strays:
+        if stray.is_loss:
+            partition = stray.path.rpartition("/")[2].rpartition(".")[0]
+            sentence = (
+                f"a leader was elected without the records at offsets {stray.offset} to {stray.end_offset - 1}; "
+                f"they are kept in {stray.path}"
+            )
+            yield finding_of(FindingSeverity.WARNING, f"partition {partition} on broker {stray.broker}", sentence, hint)
+        else:
+            others.setdefault((stray.broker, _SET_ASIDE if stray.offset < 0 else _UNCONFIRMED), []).append(stray.path)
+    for (broker, content), paths in others.items():
+        sentence = f"{counted(len(paths), 'stray folder')} with {content}: {listed(paths, 3)}"
+        yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
+
+
+def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    hint = "run `logctl partition list --under-replicated` to find the lagging brokers"
+    yield from _by_topic(
+        view,
+        lambda name, one: bool(missing(one, _adding(view, name, one))),
+        FindingSeverity.WARNING,
+        "with a replica that is not in sync",
+        hint,
+    )
+
+
+def under_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    yield from _by_topic(
+        view,
+        lambda name, one: len(one.isr) < _must_have(view, name, one),
+        FindingSeverity.CRITICAL,
+        "with fewer replicas in sync than min.insync.replicas (writes with acks=all fail)",
+        "start the brokers that hold the out-of-sync replicas",
+    )
+
+
+def at_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    yield from _by_topic(
+        view,
+        lambda name, one: len(one.isr) == _must_have(view, name, one) and bool(missing(one, _adding(view, name, one))),
+        FindingSeverity.WARNING,
+        "with only as many replicas in sync as min.insync.replicas",
+        "do not restart a broker now: a partition at min.insync.replicas refuses acks=all writes if a replica fails",
+    )
+
+
+def _must_have(view: ClusterView, topic: str, partition: Partition) -> int:
+    """How many replicas must be in sync: what is set, but never more than there are. 0: that was not looked at,
+    because none is missing."""
+    return min(view.min_isr.get(topic, 0), len(partition.replicas))
+
+
+def _adding(view: ClusterView, topic: str, partition: Partition) -> tuple[int, ...]:
+    move = view.moves.get((topic, partition.number))
+    return () if move is None else move.adding
+
+
+def _by_topic(
+    view: ClusterView, ill: Callable[[str, Partition], bool], severity: FindingSeverity, sentence: str, hint: str
+) -> Iterator[HealthFinding]:
+    for name, topic in sorted(view.topics.items()):
+        short = [entry for entry in topic.partitions if entry.leader is None or len(entry.isr) < len(entry.replicas)]
+        found = [entry.number for entry in short if ill(name, entry)]
+        if found:
+            summary = f"{len(found)} of {counted(len(topic.partitions), 'partition')} {sentence}: {first_ten(found)}"
+            yield finding_of(severity, f"topic {name}", summary, hint, len(found))
+
+
+def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    wanted: dict[int, list[bool]] = {}
+    for topic in view.topics.values():
+        for one in topic.partitions:
+            if one.replicas and one.leader is not None and one.replicas[0] in one.isr:
+                wanted.setdefault(one.replicas[0], []).append(one.leader == one.replicas[0])
+    for broker, leads in sorted(wanted.items()):
+        if not all(leads):
+            sentence = (
+                f"the broker leads {sum(leads)} of {counted(len(leads), 'partition')} for which it is the "
+                "preferred leader and in sync"
+            )
+            hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
+            yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
+
+
+def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Those that were created while brokers were missing, or before they were added. A cluster that is smaller than
+    the configured factor cannot have more replicas than brokers."""
+    brokers = len(view.brokers.keys() | view.fenced)
+    for name, factor in sorted(view.factors.items()):
+        wanted = min(factor, brokers)
+        found = _with_fewer_replicas(view.topics[name].with_moves(view.moves), wanted)
+        if found:
+            count = counted(len(view.topics[name].partitions), "partition")
+            goal = f"the {factor} configured" if wanted == factor else f"the cluster's {counted(brokers, 'broker')}"
+            sentence = f"{len(found)} of {count} with fewer replicas than {goal}: {first_ten(found)}"
+            command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
+            hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
+            yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(found))
+
+
+def unequal_replicas(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Yield the topics whose partitions have different replica counts. That is a warning only for a partition with a
+    single replica, and not during a reassignment, because a replication factor changes in waves."""
+    for name in sorted(view.topics.keys() - view.factors.keys()):
+        topic = view.topics[name].with_moves(view.moves)
+        if not topic.leaving and len({len(partition.replicas) for partition in topic.partitions}) == 1:
+            continue
+        if numbers := _with_fewer_replicas(topic, most := topic.most_replicas):
+            share = f"{len(numbers)} of {counted(len(topic.partitions), 'partition')}"
+            sentence = f"{share} with fewer than {most} replicas: {first_ten(numbers)}"
+            hint = f"run `logctl topic alter {name} --replication-factor {most}` to add the missing replicas"
+            is_at_risk = not view.moves and _with_fewer_replicas(topic, 2)
+            severity = FindingSeverity.WARNING if is_at_risk else FindingSeverity.INFO
+            yield finding_of(severity, f"topic {name}", sentence, hint, len(numbers))
+
+
+def _with_fewer_replicas(topic: Topic, count: int) -> list[int]:
+    return [partition.number for partition in topic.partitions if topic.replica_count(partition) < count]
+
+
+def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    hint = "run `logctl reassign execute --repair-racks`, so that a rack failure affects fewer replicas"
+    for name, numbers in crowded_partitions(view):
+        sentence = f"{counted(len(numbers), 'partition')} in fewer racks than possible: {first_ten(numbers)}"
+        yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(numbers))
+
+
+def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    for fault, numbers in view.coordinator_faults.items():
+        severity = FindingSeverity.WARNING if fault.is_loading else FindingSeverity.CRITICAL
+        count = counted(len(numbers), "partition")
+        sentence = f"{count} {fault} (some groups have no coordinator): {first_ten(numbers)}"
+        hint = f"check the server log of the {OFFSETS_TOPIC} leaders; the affected groups can neither join nor commit"
+        yield finding_of(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
+    state = view.topics.get(SHARE_STATE_TOPIC)
+    unwritable = [
+        entry.number
+        for entry in (state.partitions if state else ())
+        if entry.leader is None or len(entry.isr) < _must_have(view, SHARE_STATE_TOPIC, entry)
+    ]
+    if unwritable:
+        count = counted(len(unwritable), "partition")
+        sentence = f"{count} cannot be written (some share groups cannot acknowledge records): {first_ten(unwritable)}"
+        hint = f"start the brokers that hold the replicas of {SHARE_STATE_TOPIC}"
+        yield finding_of(FindingSeverity.CRITICAL, f"topic {SHARE_STATE_TOPIC}", sentence, hint)

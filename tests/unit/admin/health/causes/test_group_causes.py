@@ -1,0 +1,249 @@
+"""Causes and remedies of groups that fall behind."""
+
+from __future__ import annotations
+
+import shlex
+
+import pytest
+from support.fakes.cluster_views import (
+    HOUR_MS,
+    KIB,
+    MEMBER,
+    MIB,
+    NOW_MS,
+    SOUND,
+    backlog,
+    causes,
+    commands,
+    labels,
+    titles,
+)
+
+from logctl.admin.groups.dead_letters import DeadLetterTopic
+from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.streams_status import TopologyStatus
+from logctl.admin.health.causes.backlogs import UnassignedGroups
+from logctl.admin.health.causes.diagnosis import causes_of
+from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, RetentionRules
+from logctl.admin.health.causes.listing import HEALTH, health_item
+from logctl.admin.health.causes.services import ServiceCode
+from logctl.admin.health.findings import FindingSeverity, HealthFinding
+from logctl.admin.health.monitor import HealthReport
+from logctl.client.admin.group_kinds import NOWHERE, Group
+from logctl.client.admin.share_windows import GivenUp, ReportedWindow
+
+
+def test_a_stalled_group_leads_to_its_record():
+    [cause] = causes(backlogs=[backlog("stalled", progress="stuck-partition")])
+    assert cause["detail"] == "at orders:1 offset 5,078, 1,000 records unread (+4/s)"
+    assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
+    assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
+    assert "a group with members cannot be reset" in cause["hint"]
+
+
+@pytest.mark.parametrize(("word", "start"), [("stopped", 0), ("stalled", 0), ("stopped", 5100)])
+def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
+    member = MEMBER if word == "stalled" else None
+    [cause] = causes(
+        backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start, still_s=300)]
+    )
+    assert commands(cause)[0] == "sql query describe CSAS_BIG_1A2B3C"
+    assert not any("reset" in text or "skip" in text for text in (cause["hint"], *commands(cause)))
+
+
+def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
+    finding = HealthFinding("sql", FindingSeverity.WARNING, "service s2", "s2 has died", code=ServiceCode.LOCAL_DOWN)
+    assert [cause["title"] for cause in causes_of(Evidence(SOUND, [finding], NOW_MS))] == [
+        "SQL service instance s2 is down"
+    ]
+
+
+def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
+    [cause] = causes(backlogs=[backlog("stalled", progress="restarting", offset=5079)])
+    assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
+    assert labels(causes(backlogs=[backlog("stalled", progress="restarting", offset=None)])[0]) == [
+        "show the next unread record"
+    ]
+
+
+@pytest.mark.parametrize(
+    "group",
+    [backlog("stopped", member=None), backlog(None, progress="overdue"), backlog("stalled", progress="stuck-consumer")],
+)
+def test_no_skip_is_offered_while_the_record_may_be_good(group):
+    assert labels(causes(backlogs=[group])[0]) == ["show the next unread record"]
+
+
+def test_a_group_name_stays_one_argument():
+    [cause] = causes(backlogs=[backlog("stalled", name="--all; rm x", still_s=300)])
+    assert shlex.split(commands(cause)[1])[-2:] == ["--", "--all; rm x"]
+
+
+@pytest.mark.parametrize(
+    ("group", "expected"),
+    [
+        (backlog(None, progress="overdue"), [("info", "Group fraud may be stalled")]),
+        (backlog(None, rates=(None, None)), []),
+        (backlog("falling-behind", rates=(3.0, 4.0)), [("warning", "Group fraud is falling behind")]),
+        (backlog("unsubscribed", start=5100), [("info", "Group fraud is unsubscribed from orders")]),
+        (backlog("behind", rates=(3.0, 4.0)), [("info", "Group fraud stays behind")]),
+        (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
+        (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
+        (backlog("stalled", progress="rebalancing"), [("warning", "Group fraud keeps rebalancing")]),
+        (backlog("stopped"), []),
+        (backlog("behind", start=5100), [("critical", "Group fraud has lost unread records")]),
+    ],
+)
+def test_the_cause_of_a_backlog(group, expected):
+    assert [(cause["severity"], cause["title"]) for cause in causes(backlogs=[group])] == expected
+
+
+@pytest.mark.parametrize(
+    ("rules", "rates", "detail", "setting"),
+    [
+        (RetentionRules(retention_ms=24 * HOUR_MS), (0.0, 4.0), "records of topic orders in 2 h", "ms=3d"),
+        (RetentionRules(retention_ms=24 * HOUR_MS), (2.0, 4.0), "in 4 h", "ms=3d"),
+        (RetentionRules(retention_bytes=1200 * KIB), (0.0, 4.0), "in 50 s", "bytes=3MiB"),
+    ],
+)
+def test_a_group_is_about_to_lose_records(rules, rates, detail, setting):
+    group = backlog("behind", age_ms=22 * HOUR_MS, rates=rates)
+    [cause] = causes(backlogs=[group], retention={"orders": rules}, partition_bytes={("orders", 1): 6078 * KIB})
+    assert cause["detail"].endswith(detail)
+    assert commands(cause) == [f"config set retention.{setting} --topic orders"]
+
+
+def test_the_remedy_for_a_group_leaves_no_short_retention_in_place():
+    rules = RetentionRules(retention_ms=60_000, retention_bytes=MIB)
+    group, sizes = backlog("behind", age_ms=1000, rates=(0.0, 4.0)), {("orders", 1): 6078 * KIB}
+    evidence = {"backlogs": [group], "retention": {"orders": rules}, "partition_bytes": sizes}
+    [cause] = causes(**evidence)
+    assert commands(cause) == ["config set retention.bytes=3MiB retention.ms=1h --topic orders"]
+    limits = EmergencyLimits(77, {"retention.ms": "60000", "retention.bytes": str(MIB)}, {"retention.ms": "-1"})
+    cause, note = causes(**evidence, emergency_limits={"orders": limits})
+    restoring = ["config set retention.ms=-1 --topic orders", "config unset retention.bytes --topic orders"]
+    assert commands(cause) == commands(note) == restoring
+
+
+@pytest.mark.parametrize(("age_h", "severity"), [(23, "warning"), (720, "info")], ids=["aged", "loaded old"])
+def test_a_single_sample_warns_of_records_at_the_retention_limit(age_h, severity):
+    group = backlog(None, age_ms=age_h * HOUR_MS, rates=(None, None))
+    [cause] = causes(
+        backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}, is_single_run=True
+    )
+    assert (cause["kind"], cause["severity"]) == ("group-losing-records", severity)
+
+
+def test_a_group_that_gains_on_retention_loses_nothing():
+    group = backlog("behind", age_ms=22 * HOUR_MS, rates=(5.0, 4.0))
+    assert titles(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}) == [
+        "Group fraud stays behind"
+    ]
+
+
+def test_many_warnings_are_merged_only_in_the_text():
+    groups = [backlog("stopped", name=f"g{number}", member=None) for number in range(1200)]
+    item = health_item(HealthReport(SOUND, []), [], causes(backlogs=groups))
+    assert [cause["subject"] for cause in item["causes"]] == [f"group {group.group}" for group in groups]
+    shown = [line for line in HEALTH.nested.headline(item).splitlines() if line.startswith("warning")]
+    assert shown[4:] == ["warning: Group g4 has no members", "warning: 1,195 more groups have no members"]
+
+
+def test_many_notes_are_merged():
+    groups = [backlog("behind", name=f"g{number}") for number in range(12)]
+    assert titles(backlogs=groups)[4:] == ["Group g4 stays behind", "7 more groups fall behind"]
+
+
+@pytest.mark.parametrize("word", [None, "behind"])
+def test_records_that_keep_aging_may_be_lost_although_the_lag_is_level(word):
+    group = backlog(word, age_ms=23 * HOUR_MS, rates=(0.1, 0.1))
+    group = group._replace(partitions=[(entry, verdict._replace(aging=1.0)) for entry, verdict in group.partitions])
+    [cause] = causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)})
+    assert (cause["kind"], cause["severity"]) == ("group-losing-records", "warning")
+
+
+def shared(word, **options):
+    whole = backlog(word, **options)
+    [(entry, verdict)] = whole.partitions
+    window = ReportedWindow(5078, 5178, 100, front_state="acquired", front_member_id=MEMBER.member_id)
+    return whole._replace(partitions=((entry._replace(sharers=(MEMBER,), window=window), verdict),))
+
+
+@pytest.mark.parametrize(
+    ("group", "kind", "verbs"),
+    [
+        (shared("window-full"), "group-window-full", ["consume"]),
+        (shared("stalled"), "group-stalled", ["consume"]),
+        (shared("redelivering", rates=(4.0, 4.0)), "group-redelivering", []),
+        (shared("expired", start=5100), "group-losing-records", []),
+    ],
+)
+def test_a_share_group_has_its_own_causes_and_is_never_to_be_reset(group, kind, verbs):
+    [cause] = causes(backlogs=[group])
+    assert (cause["kind"], [command.split()[1] for command in commands(cause)]) == (kind, verbs)
+    assert "reset" not in cause["hint"]
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (None, []),
+        ("missing", [["topic create dlq.jobs --config errors.deadletterqueue.group.enable=true"]]),
+        ("not-enabled", [["config set errors.deadletterqueue.group.enable=true --topic dlq.jobs"]]),
+        ("wrong-prefix", [[]]),
+        ("feature-off", [[]]),
+    ],
+)
+def test_a_dead_letter_topic_that_takes_no_records_is_a_cause(fault, expected):
+    found = causes(dead_letter_topics={"jobs": DeadLetterTopic("dlq.jobs", fault)})
+    assert list(map(commands, found)) == expected
+
+
+@pytest.mark.parametrize(
+    ("given_up", "dead_letters", "is_cause"),
+    [
+        (GivenUp(3, 7, HOUR_MS - 1), {}, True),
+        (GivenUp(3, 7, HOUR_MS), {}, False),
+        (GivenUp(3, 7, 0), {"jobs": DeadLetterTopic("dlq.jobs", None)}, False),
+        (GivenUp(3, 7, 0), {"jobs": DeadLetterTopic("dlq.jobs", "missing")}, True),
+        (GivenUp(), {}, False),
+        (None, {}, False),
+    ],
+)
+def test_records_given_up_without_dead_letters_are_a_cause_for_an_hour(given_up, dead_letters, is_cause):
+    [(entry, _)] = shared("ok").partitions
+    lag = GroupLag(Group("jobs", "share", "Empty", "share", "", NOWHERE, ()), (entry._replace(given_up=given_up),))
+    kinds = [cause["kind"] for cause in causes(share_groups=[lag], dead_letter_topics=dead_letters)]
+    assert ("group-gave-up" in kinds) == is_cause
+
+
+def test_a_streams_group_without_its_source_topic_is_a_cause():
+    group = Group("app", "streams", "NotReady", "streams", "", NOWHERE, (MEMBER,))
+    lag = GroupLag(group, (), (TopologyStatus("missing-source-topics", "", ("users",)),))
+    [cause] = causes(unassigned_groups=[lag])
+    assert (cause["kind"], commands(cause)[0]) == ("group-not-ready", "topic create users")
+
+
+@pytest.mark.parametrize(
+    ("internal", "count"), [((), 0), (("__consumer_offsets",), 1), (("__consumer_offsets", "__share_group_state"), 0)]
+)
+def test_a_share_group_without_the_state_topic_is_a_cause_if_the_user_could_see_that_topic(internal, count):
+    view = SOUND._replace(topics=dict.fromkeys(("orders", *internal), SOUND.topics["orders"]))
+    group = Group("jobs", "share", "Stable", "share", "", NOWHERE, (MEMBER._replace(subscribed=("orders",)),))
+    found = causes_of(Evidence(view, [], NOW_MS, unassigned_groups=[GroupLag(group, ())]))
+    assert [cause["kind"] for cause in found].count("group-not-ready") == count
+
+
+def test_a_watcher_gives_a_new_group_the_time_to_get_its_internal_topics():
+    jobs = [GroupLag(Group("jobs", "share", "Stable", "share", "", NOWHERE, (MEMBER,)), ())]
+    unassigned = UnassignedGroups()
+    rounds = [(0, jobs), (5, []), (40, jobs), (69, jobs), (70, jobs)]
+    seen = [(unassigned.lasting(groups, at_s), unassigned.is_starting) for at_s, groups in rounds]
+    assert seen == [([], True), ([], False), ([], True), ([], True), (jobs, False)]
+
+
+def test_the_unread_sum_names_the_partitions_without_an_offset():
+    stopped = backlog("stopped", member=None)
+    unstarted = stopped.partitions[0][0]._replace(partition=2, committed=None, start=0, end=800, log_end=800)
+    [cause] = causes(backlogs=[stopped._replace(unmeasured=(unstarted,))])
+    assert "at least 1,000 records unread, plus 800 records in partitions without an offset" in cause["detail"]
