@@ -20,7 +20,7 @@ class AclExport(Commands):
         pattern: Literal["any", "literal", "prefixed", "match"] = "any",
     ) -> dict[str, Any]:
         """Return ACLs as the content of a file for `acl.import_` or `state.apply`."""
-        from logctl.admin.access.acls import list_rules
+        from logctl.admin.acls.acls import list_rules
         from logctl.admin.catalogue.acl import acl_filter
 
         given = {"principal": principal, "topic": topic, "group": group}
@@ -32,7 +32,7 @@ class AclExport(Commands):
 class QuotaExport(Commands):
     def export(self) -> dict[str, Any]:
         """Return all quotas as the content of a file for `quota.import_` or `state.apply`."""
-        from logctl.admin.access.quotas import list_quotas
+        from logctl.admin.quotas.quotas import list_quotas
         from logctl.admin.state.export import quota_document
 
         with self._sessions.open() as session:

@@ -140,8 +140,8 @@ def _without_settled_acls(run: ChangeRun) -> ChangeRun:
     actions = [step.action for step in plan.steps]
     if actions not in (["acl.grant"], ["acl.revoke"]) or run.origin.undoes or run.origin.resumes:
         return run
-    from logctl.admin.access.acl_rules import rule_from
-    from logctl.admin.access.acls import Grant, RevokeRules
+    from logctl.admin.acls.acls import Grant, RevokeRules
+    from logctl.admin.acls.rules import rule_from
 
     verb = actions[0].removeprefix("acl.")
     rules = tuple(map(rule_from, (*plan.steps[0].arguments["rules"], *plan.aims.get("acl", {}).get(verb, ()))))

@@ -1,12 +1,12 @@
 """The types of rows, for annotations. Generated from the catalogue by `.ci/generate`."""
 
-from logctl.admin.access.acl_listing import ExplainedAccess
-from logctl.admin.access.acl_listing import ListedAcl
-from logctl.admin.access.quota_listing import DescribedQuota
-from logctl.admin.access.quota_listing import ExplainedLimit
-from logctl.admin.access.quota_listing import ListedQuota
-from logctl.admin.access.token_listing import ListedToken
-from logctl.admin.access.user_listing import ListedUser
+from logctl.admin.acls.listing import ExplainedAccess
+from logctl.admin.acls.listing import ListedAcl
+from logctl.admin.quotas.listing import DescribedQuota
+from logctl.admin.quotas.listing import ExplainedLimit
+from logctl.admin.quotas.listing import ListedQuota
+from logctl.admin.users.token_listing import ListedToken
+from logctl.admin.users.listing import ListedUser
 from logctl.admin.catalogue.record import PartitionOffsets
 from logctl.admin.health.causes.listing import Health
 from logctl.admin.changes.consequence import ListedConsequence

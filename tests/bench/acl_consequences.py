@@ -19,8 +19,8 @@ sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 from support.clusters.node import running_node  # noqa: E402
 from support.command_runner import run_command  # noqa: E402
 
-from logctl.admin.access.acl_rules import Rule, entry_of  # noqa: E402
-from logctl.admin.access.acls import granting, revoking  # noqa: E402
+from logctl.admin.acls.acls import granting, revoking  # noqa: E402
+from logctl.admin.acls.rules import Rule, entry_of  # noqa: E402
 from logctl.admin.changes.operation import Plan  # noqa: E402
 from logctl.admin.consequences.acls import of_acls  # noqa: E402
 from logctl.admin.contexts.session import ClusterTarget, open_session  # noqa: E402

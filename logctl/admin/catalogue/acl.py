@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
-from logctl.admin.access.acl_listing import EXPLAINED, LISTED, acl_item, explained_item
+from logctl.admin.acls.listing import EXPLAINED, LISTED, acl_item, explained_item
 from logctl.admin.catalogue.read_registry import arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -14,7 +14,7 @@ from logctl.admin.listings.listing import View
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.access.acl_rules import Filter
+    from logctl.admin.acls.rules import Filter
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
 
@@ -64,8 +64,8 @@ def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", 
     A table shows the prefix shop. as shop.*, and a note counts the wider ACLs that also apply.
     Replaces kafka-acls --list.
     """
-    from logctl.admin.access.acl_rules import Filter
-    from logctl.admin.access.acls import further_acls_note, list_rules, no_match, refuse_unlisted_numbers
+    from logctl.admin.acls.acls import further_acls_note, list_rules, no_match, refuse_unlisted_numbers
+    from logctl.admin.acls.rules import Filter
 
     chosen = acl_filter(wanted, pattern)
     refuse_unlisted_numbers(chosen.principals, session)
@@ -88,12 +88,12 @@ def explain_(session: Session, **wanted: Any) -> View:
 
     Without --host, the result is 'unknown' if it depends on the client's address.
     """
-    from logctl.admin.access.access_settings import read_settings
-    from logctl.admin.access.acl_arguments import operations_of, resources_of
-    from logctl.admin.access.acl_explanations import cases_of, explain, with_doubt
-    from logctl.admin.access.acl_rules import Filter
-    from logctl.admin.access.acls import list_rules
-    from logctl.admin.access.unmatchable import principal_warnings
+    from logctl.admin.acls.access_settings import read_settings
+    from logctl.admin.acls.acls import list_rules
+    from logctl.admin.acls.arguments import operations_of, resources_of
+    from logctl.admin.acls.explanations import cases_of, explain, with_doubt
+    from logctl.admin.acls.rules import Filter
+    from logctl.admin.acls.unmatchable import principal_warnings
     from logctl.client.admin.acls import needs_parsing, range_support
     from logctl.client.description import Trait, description_of
 
@@ -115,7 +115,7 @@ def explain_(session: Session, **wanted: Any) -> View:
 
 def acl_filter(wanted: Mapping[str, Any], pattern: str) -> Filter:
     """Which rules the arguments mean. Raises UsageError."""
-    from logctl.admin.access.acl_arguments import filter_of, resources_of
+    from logctl.admin.acls.arguments import filter_of, resources_of
 
     return filter_of(
         [*wanted["principal"], *wanted.get("deny_principal", ())],
@@ -155,8 +155,8 @@ def grant(
 
     Replaces kafka-acls --add.
     """
-    from logctl.admin.access.acl_arguments import grant_of, operations_of, principals_of, resources_of
-    from logctl.admin.access.acl_rules import pattern_meant, rules_for
+    from logctl.admin.acls.arguments import grant_of, operations_of, principals_of, resources_of
+    from logctl.admin.acls.rules import pattern_meant, rules_for
 
     principals = principals_of(principal, deny_principal, host, deny_host)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
@@ -201,8 +201,8 @@ def revoke(
     and removes only those. If other ACLs keep the access, a warning gives the command that ends the access.
     Replaces kafka-acls --remove.
     """
-    from logctl.admin.access.acl_arguments import filter_of, resources_of
-    from logctl.admin.access.acls import Revoke
+    from logctl.admin.acls.acls import Revoke
+    from logctl.admin.acls.arguments import filter_of, resources_of
 
     allowing, denying = bool(principal or host), bool(deny_principal or deny_host)
     if allowing and denying:
@@ -245,8 +245,8 @@ def preset_producer(
 
     Replaces kafka-acls --producer.
     """
-    from logctl.admin.access.acl_arguments import preset_of, principals_of, resources_of
-    from logctl.admin.access.acl_rules import pattern_meant, producer_rules
+    from logctl.admin.acls.arguments import preset_of, principals_of, resources_of
+    from logctl.admin.acls.rules import pattern_meant, producer_rules
 
     principals = principals_of(principal, deny_principal, host, deny_host)
     if not topic:
@@ -277,8 +277,8 @@ def preset_consumer(
 
     Replaces kafka-acls --consumer.
     """
-    from logctl.admin.access.acl_arguments import preset_of, principals_of, resources_of
-    from logctl.admin.access.acl_rules import consumer_rules, pattern_meant
+    from logctl.admin.acls.arguments import preset_of, principals_of, resources_of
+    from logctl.admin.acls.rules import consumer_rules, pattern_meant
 
     principals = principals_of(principal, deny_principal, host, deny_host)
     for what, names in (("topic", topic), ("group", group)):
@@ -313,8 +313,8 @@ def preset_streams(
     The ACLs serve the classic and the streams group protocol. The application may create, read, write and delete every
     topic whose name begins with 'APPLICATION-'. --pattern applies to the input and output topics.
     """
-    from logctl.admin.access.acl_arguments import preset_of, principals_of, resources_of
-    from logctl.admin.access.acl_rules import pattern_meant, rules_for, streams_rules
+    from logctl.admin.acls.arguments import preset_of, principals_of, resources_of
+    from logctl.admin.acls.rules import pattern_meant, rules_for, streams_rules
 
     principals = principals_of(principal, (), host, ())
     if not input_topic:

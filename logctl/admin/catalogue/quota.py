@@ -5,7 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
-from logctl.admin.access.quota_listing import (
+from logctl.admin.catalogue.read_registry import arguments_of, read
+from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.registry import change
+from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.quotas.listing import (
     DESCRIBED,
     EXPLAINED,
     LISTED,
@@ -15,16 +20,11 @@ from logctl.admin.access.quota_listing import (
     explained_limit,
     quota_item,
 )
-from logctl.admin.catalogue.read_registry import arguments_of, read
-from logctl.admin.changes.arguments import Argument
-from logctl.admin.changes.registry import change
-from logctl.admin.changes.risk import Risk
-from logctl.admin.listings.listing import View
 
 if TYPE_CHECKING:
-    from logctl.admin.access.quotas import Quota
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
+    from logctl.admin.quotas.quotas import Quota
 
 User = Annotated[str | None, Argument("The user that the quota applies to.", "NAME")]
 Client = Annotated[str | None, Argument("The client id that the quota applies to.", "ID", also=("--client-id",))]
@@ -72,9 +72,9 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
 
     Without --user, the user is ANONYMOUS, as for every unauthenticated client. Only logctl nodes report usage.
     """
-    from logctl.admin.access.quota_explanations import explain, names_of
-    from logctl.admin.access.quotas import list_quotas
-    from logctl.admin.access.unmatchable import quota_mismatches
+    from logctl.admin.acls.unmatchable import quota_mismatches
+    from logctl.admin.quotas.explanations import explain, names_of
+    from logctl.admin.quotas.quotas import list_quotas
     from logctl.client.admin.quotas import quota_usage
 
     names = names_of(user, client, ip)
@@ -88,7 +88,7 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
 
 
 def _found(session: Session, entity: Mapping[str, Any]) -> list[Quota]:
-    from logctl.admin.access.quotas import list_quotas, parts_of
+    from logctl.admin.quotas.quotas import list_quotas, parts_of
     from logctl.client.names import or_near
 
     named = parts_of(**entity)
@@ -130,8 +130,8 @@ def set_(
 
     Replaces kafka-configs --alter --add-config.
     """
-    from logctl.admin.access.quotas import ChangeQuota, parse_limit, parts_of, subject_of
-    from logctl.admin.access.unmatchable import quota_mismatches, refuse_certain
+    from logctl.admin.acls.unmatchable import quota_mismatches, refuse_certain
+    from logctl.admin.quotas.quotas import ChangeQuota, parse_limit, parts_of, subject_of
 
     subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
     refuse_certain(quota_mismatches(subject.parts))
@@ -157,7 +157,7 @@ def unset(
 
     Replaces kafka-configs --alter --delete-config.
     """
-    from logctl.admin.access.quotas import ChangeQuota, parts_of, subject_of
+    from logctl.admin.quotas.quotas import ChangeQuota, parts_of, subject_of
 
     subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
     return ChangeQuota(subject, dict.fromkeys(limits))

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
-from logctl.admin.access.token_listing import LISTED, token_item
 from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
+from logctl.admin.users.token_listing import LISTED, token_item
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def create(
 
     Replaces kafka-delegation-tokens --create.
     """
-    from logctl.admin.access.tokens import CreateToken
+    from logctl.admin.users.tokens import CreateToken
 
     path = os.path.abspath(os.path.expanduser(file))
     return CreateToken(path, owner, renewer, _period_ms(lifetime), mechanism, if_not_exists)
@@ -96,7 +96,7 @@ def renew(
 
     Replaces kafka-delegation-tokens --renew.
     """
-    from logctl.admin.access.tokens import ChangeTokenExpiry
+    from logctl.admin.users.tokens import ChangeTokenExpiry
 
     return ChangeTokenExpiry("renew", token, _period_ms(period))
 
@@ -119,13 +119,13 @@ def expire(
 
     Replaces kafka-delegation-tokens --expire.
     """
-    from logctl.admin.access.tokens import ChangeTokenExpiry
+    from logctl.admin.users.tokens import ChangeTokenExpiry
 
     return ChangeTokenExpiry("expire", token, _period_ms(after), if_exists)
 
 
 def _period_ms(text: str | None) -> int:
-    from logctl.admin.access.tokens import UNSET_MS
+    from logctl.admin.users.tokens import UNSET_MS
     from logctl.common.durations import span_ms
 
     if text is None:

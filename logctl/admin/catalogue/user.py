@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated
 
-from logctl.admin.access.user_listing import LISTED, user_item
 from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
+from logctl.admin.users.listing import LISTED, user_item
 from logctl.common.errors import LogctlError, NotFound
 
 if TYPE_CHECKING:
@@ -81,8 +81,8 @@ def create(
 
     Replaces kafka-configs --alter --entity-type users --add-config SCRAM-SHA-256=[password=...].
     """
-    from logctl.admin.access.user_request import UserRequest
-    from logctl.admin.access.users import DEFAULT_ITERATIONS
+    from logctl.admin.users.request import UserRequest
+    from logctl.admin.users.users import DEFAULT_ITERATIONS
 
     rounds = DEFAULT_ITERATIONS if iterations is None else iterations
     return UserRequest(
@@ -109,8 +109,8 @@ def alter(
 
     Replaces kafka-configs --alter --entity-type users --add-config SCRAM-SHA-256=[password=...].
     """
-    from logctl.admin.access.user_request import UserRequest
-    from logctl.admin.access.users import DEFAULT_ITERATIONS
+    from logctl.admin.users.request import UserRequest
+    from logctl.admin.users.users import DEFAULT_ITERATIONS
 
     rounds = DEFAULT_ITERATIONS if iterations is None else iterations
     return UserRequest(name, password, mechanism and mechanism.upper(), rounds)
@@ -127,6 +127,6 @@ def delete(
 
     Replaces kafka-configs --alter --entity-type users --delete-config SCRAM-SHA-256.
     """
-    from logctl.admin.access.users import DeleteUser
+    from logctl.admin.users.users import DeleteUser
 
     return DeleteUser(name, tuple(one.upper() for one in mechanism), if_exists)

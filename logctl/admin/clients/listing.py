@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any, Final, TypedDict
 
-from logctl.admin.access.quota_listing import QuotaEntityPart
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, rate
 from logctl.admin.listings.listing import Listing, OfCluster
+from logctl.admin.quotas.listing import QuotaEntityPart
 from logctl.admin.wording import listed
 
 

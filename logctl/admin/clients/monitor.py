@@ -7,7 +7,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from logctl.admin.access.quotas import LIMITS, in_order, list_quotas
 from logctl.admin.clients.estimates import SeenProducer, recent_producers
 from logctl.admin.clients.listing import CLIENTS, ClientLimit, ListedClient, client_columns, client_label
 from logctl.admin.clients.survey import (
@@ -22,6 +21,7 @@ from logctl.admin.compaction.segment_roll import TRANSACTIONAL_PREFIX
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.listing import View
+from logctl.admin.quotas.quotas import LIMITS, in_order, list_quotas
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.admin.usage.topic_writers import recent_writes
 from logctl.admin.wording import listed

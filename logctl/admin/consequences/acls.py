@@ -9,11 +9,11 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Final
 
-from logctl.admin.access.access_changes import ACCESS, DELETE_RECORDS, AccessChange, AclTransition, NamePattern
-from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
-from logctl.admin.access.acl_explanations import AccessCase, explain
-from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
-from logctl.admin.access.acls import list_rules
+from logctl.admin.acls.access_changes import ACCESS, DELETE_RECORDS, AccessChange, AclTransition, NamePattern
+from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
+from logctl.admin.acls.acls import list_rules
+from logctl.admin.acls.explanations import AccessCase, explain
+from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan

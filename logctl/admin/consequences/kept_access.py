@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.access.access_changes import AclTransition
-from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
-from logctl.admin.access.acl_explanations import acl_command
-from logctl.admin.access.acl_rules import OPERATIONS, Rule, rule_from
+from logctl.admin.acls.access_changes import AclTransition
+from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
+from logctl.admin.acls.explanations import acl_command
+from logctl.admin.acls.rules import OPERATIONS, Rule, rule_from
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.wording import counted, listed

@@ -6,13 +6,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final
 
-from logctl.admin.access.access_settings import QuotaSettings, read_quota_settings
-from logctl.admin.access.quotas import Subject
+from logctl.admin.acls.access_settings import QuotaSettings, read_quota_settings
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.clients.estimates import write_rates
 from logctl.admin.clients.survey import SeenClient, group_clients, survey_clients
 from logctl.admin.consequences.quota_reach import CONSUME_RATE, PRODUCE_RATE, QuotaLimits, QuotaReach, oversized_batches
 from logctl.admin.contexts.session import Session
+from logctl.admin.quotas.quotas import Subject
 from logctl.admin.topics.recent_batches import largest_batches
 from logctl.client.admin.clients import ClientFilter
 from logctl.security.quotas import IP

@@ -7,11 +7,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.access.quotas import Subject, in_order, limit_text, subject_arguments, typed_limit
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.registry import find
 from logctl.admin.clients.survey import ClientSurvey, SeenClient, TrafficRates
 from logctl.admin.listings.units import rate_text, size_text
+from logctl.admin.quotas.quotas import Subject, in_order, limit_text, subject_arguments, typed_limit
 from logctl.admin.wording import listed
 from logctl.client.names import or_near
 from logctl.security.quotas import ANONYMOUS, CLIENT_ID, USER, Names, QuotaEntity, client, counted_together, precedence

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 from typing import Any, Final
 
-from logctl.admin.access.quotas import LIMITS, Subject, in_order, limit_text, list_quotas, subject_from
 from logctl.admin.changes.consequence import Consequence, Severity, note, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
@@ -14,6 +13,7 @@ from logctl.admin.consequences.principals import unknown_users
 from logctl.admin.consequences.quota_check import QuotaCheck
 from logctl.admin.consequences.quota_reach import UNNAMED, QuotaLimits
 from logctl.admin.contexts.session import Session
+from logctl.admin.quotas.quotas import LIMITS, Subject, in_order, limit_text, list_quotas, subject_from
 from logctl.admin.wording import counted, listed
 from logctl.security.quotas import CLIENT_ID, IP, USER, QuotaEntity, address, client, normalized, precedence
 

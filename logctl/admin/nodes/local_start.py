@@ -109,7 +109,7 @@ def _client_options(folder: Path, addresses: Sequence[str], reporter: Reporter) 
     """Return the options that select the nodes. A secured folder gets a context, once all its nodes have TLS."""
     if (login := _login(folder)) is None or load(folder).settings.get("ssl.mode") == "allow":
         return f"-b {addresses[0]}"
-    from logctl.admin.access.secured_folder import save_context
+    from logctl.admin.nodes.secured_folder import save_context
 
     try:
         save_context(folder, addresses)
@@ -130,7 +130,7 @@ def _secured(folder: Path, flags: StartFlags) -> StartFlags:
             "requiring a login could lock out their clients",
             "start with a new --data folder, or secure the running nodes with `logctl node secure`",
         )
-    from logctl.admin.access.secured_folder import make_files
+    from logctl.admin.nodes.secured_folder import make_files
 
     make_files(folder)
     settings = [f"{name}={text}" for name, text in secured_settings(folder, "SASL_SSL").items()]

@@ -20,13 +20,13 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple, TypedDict
 
-from logctl.admin.access.secured_folder import make_files
-from logctl.admin.access.users import Credential, set_password
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
+from logctl.admin.nodes.secured_folder import make_files
+from logctl.admin.users.users import Credential, set_password
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline

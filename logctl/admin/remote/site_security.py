@@ -13,8 +13,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.access.secured_folder import CERTIFICATE_DAYS, make_admin
 from logctl.admin.contexts.contexts import site_folder
+from logctl.admin.nodes.secured_folder import CERTIFICATE_DAYS, make_admin
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file

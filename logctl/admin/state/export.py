@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access import acls, quotas, users
-from logctl.admin.access.acl_rules import Filter, Rule
-from logctl.admin.access.quotas import DEFAULT, Quota, exact
+from logctl.admin.acls import acls
+from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics, with_running_moves
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
+from logctl.admin.quotas import quotas
+from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.hidden import may_match_hidden_topics
 from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.users import users
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
 from logctl.client.admin.users import list_users

@@ -33,15 +33,15 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access import users
-from logctl.admin.access.acl_rules import Rule, pattern_meant, word_from
-from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
+from logctl.admin.acls.rules import Rule, pattern_meant, word_from
 from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.plugins import load, plugins
+from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, tool_of
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
+from logctl.admin.users import users
 from logctl.admin.wording import listed
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.errors import UsageError

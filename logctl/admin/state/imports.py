@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from logctl.admin.access.acls import Grant
-from logctl.admin.access.quotas import ImportQuotas, list_quotas
-from logctl.admin.access.users import refuse_unreadable
+from logctl.admin.acls.acls import Grant
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.plugins import load
+from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, ServiceOperations, empty_kind_plan
 from logctl.admin.state.replication import factor_changes, leftover_throttle_warnings
 from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
+from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
 from logctl.client.description import description_of
 from logctl.client.link import NotOffered

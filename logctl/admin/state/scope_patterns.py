@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
-from logctl.admin.access.acl_rules import Rule
+from logctl.admin.acls.rules import Rule
 from logctl.common.patterns import EVERYTHING, PatternFinding, checked_patterns
 
 

@@ -38,7 +38,7 @@ def export_command(
     Example:
       logctl acl export > acls.yaml
     """
-    from logctl.admin.access.acls import list_rules
+    from logctl.admin.acls.acls import list_rules
 
     rules = list_rules(session.cluster, acl_filter(wanted, pattern), session.deadline)
     write_document({"acls": [rule._asdict() for rule in rules]}, form)

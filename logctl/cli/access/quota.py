@@ -50,7 +50,7 @@ def export_command(session: Session, form: DocumentForm = Format.YAML) -> None:
     Example:
       logctl quota export > quotas.yaml
     """
-    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.quotas.quotas import list_quotas
     from logctl.admin.state.export import quota_document
 
     quotas = list_quotas(session.cluster, session.deadline)

@@ -7,7 +7,8 @@ from typing import Annotated
 
 import typer
 
-from logctl.admin.access.certificates import (
+from logctl.admin.listings.listing import View
+from logctl.admin.nodes.certificates import (
     LISTED,
     WantedCertificate,
     expiry_warnings,
@@ -16,7 +17,6 @@ from logctl.admin.access.certificates import (
     make,
     wanted_nodes,
 )
-from logctl.admin.listings.listing import View
 from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import note, warn
 from logctl.local import local_nodes

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from logctl.admin.access.acl_rules import (
+from logctl.admin.acls.rules import (
     CLUSTER_NAME,
     OPERATIONS,
     PrincipalsAndHosts,
@@ -174,8 +174,8 @@ def _principals_and_hosts(given: GivenOptions) -> PrincipalsAndHosts:
 
 
 def _add(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.access.acl_arguments import filter_of, principals_of
-    from logctl.admin.access.acls import Grant, list_rules
+    from logctl.admin.acls.acls import Grant, list_rules
+    from logctl.admin.acls.arguments import filter_of, principals_of
 
     principals, targets = principals_of(*_principals_and_hosts(given)), _targets(given)
     pattern_meant([(target.type, target.name) for target in targets], given.text("resource-pattern-type"))
@@ -197,8 +197,8 @@ def _add(session: Session, given: GivenOptions) -> None:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.access.acl_arguments import filter_of
-    from logctl.admin.access.acls import list_rules
+    from logctl.admin.acls.acls import list_rules
+    from logctl.admin.acls.arguments import filter_of
 
     resources = [(target.type, target.name) for target in _targets(given)]
     pattern = given.text("resource-pattern-type") or ("literal" if resources else "any")
@@ -214,8 +214,8 @@ def _list(session: Session, given: GivenOptions) -> None:
 
 def _remove(session: Session, given: GivenOptions) -> None:
     """Without principals every ACL of the resources goes."""
-    from logctl.admin.access.acl_arguments import filter_of
-    from logctl.admin.access.acls import RevokeRules, list_rules
+    from logctl.admin.acls.acls import RevokeRules, list_rules
+    from logctl.admin.acls.arguments import filter_of
 
     filters = []
     for target in _targets(given):

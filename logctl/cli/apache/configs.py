@@ -15,8 +15,8 @@ from logctl.cli.apache.session import carry_out, change, connected, topic_exists
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.access.users import Credential
     from logctl.admin.contexts.session import Session
+    from logctl.admin.users.users import Credential
 
 PURPOSE = (
     "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, client-metrics or "
@@ -197,7 +197,7 @@ def _alter_limits(
     session: Session, entities: Sequence[ConfiguredEntity], added: Mapping[str, str], deleted: Sequence[str]
 ) -> None:
     """Quotas, and passwords of users. Raises ScriptFailure for other names."""
-    from logctl.admin.access.quotas import LIMITS, ChangeQuota, subject_of
+    from logctl.admin.quotas.quotas import LIMITS, ChangeQuota, subject_of
     from logctl.client.admin.users import MECHANISMS
 
     known = (*LIMITS, *(MECHANISMS if [entity.type for entity in entities] == ["users"] else ()))
@@ -230,7 +230,7 @@ def _limit(name: str, text: str) -> float:
 
 
 def _refuse_absent(session: Session, parts: Any, taken: Sequence[str]) -> None:
-    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.quotas.quotas import list_quotas
 
     if not taken:
         return
@@ -242,7 +242,7 @@ def _refuse_absent(session: Session, parts: Any, taken: Sequence[str]) -> None:
 
 def _alter_passwords(session: Session, user: str, added: Mapping[str, str], deleted: Sequence[str]) -> None:
     """All new passwords are checked before the first is set."""
-    from logctl.admin.access.users import AlterUser, CreateUser
+    from logctl.admin.users.users import AlterUser, CreateUser
     from logctl.client.admin.users import list_users
 
     if not user:
@@ -257,7 +257,7 @@ def _alter_passwords(session: Session, user: str, added: Mapping[str, str], dele
 
 def _credential(mechanism: str, text: str) -> Credential:
     """`text`: 'iterations=8192,password=...'. The password is all that follows, commas and equals signs too."""
-    from logctl.admin.access.users import LEAST_ITERATIONS, Credential, Secret
+    from logctl.admin.users.users import LEAST_ITERATIONS, Credential, Secret
 
     found = _CREDENTIAL.fullmatch(text)
     if found is None:

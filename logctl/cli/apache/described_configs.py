@@ -105,7 +105,7 @@ def _text(value: str | None) -> str:
 
 
 def _describe_quotas(session: Session, entities: Sequence[ConfiguredEntity]) -> None:
-    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.quotas.quotas import list_quotas
 
     wanted: Mapping[str, str | None] = {QUOTA_KINDS[one.type]: one.name for one in entities}
     for quota in list_quotas(session.cluster, session.deadline):

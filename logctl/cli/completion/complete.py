@@ -342,13 +342,13 @@ def _checks() -> list[str]:
 
 
 def _limits() -> list[str]:
-    from logctl.admin.access.quotas import LIMITS
+    from logctl.admin.quotas.quotas import LIMITS
 
     return list(LIMITS)
 
 
 def _operations() -> list[str]:
-    from logctl.admin.access.acl_rules import OPERATIONS
+    from logctl.admin.acls.rules import OPERATIONS
 
     return ["all", *dict.fromkeys(word for words in OPERATIONS.values() for word in words)]
 

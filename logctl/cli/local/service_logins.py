@@ -88,7 +88,7 @@ def needs_restart(folder: Path, service: LocalService) -> bool:
 
 def announce_logins(folder: Path) -> None:
     """Store the logins in the folder's contexts, which a start of nodes also does, and report on each port."""
-    from logctl.admin.access.secured_folder import add_service_logins, save_context
+    from logctl.admin.nodes.secured_folder import add_service_logins, save_context
 
     try:
         if not add_service_logins(folder) and start_options.load(folder).settings.get("ssl.mode") != "allow":

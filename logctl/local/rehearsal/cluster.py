@@ -19,7 +19,6 @@ from random import randrange
 from secrets import token_hex
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access.users import AlterUser, CreateUser, Credential, Secret
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
@@ -34,6 +33,7 @@ from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.playbooks.runs import BEGUN
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
+from logctl.admin.users.users import AlterUser, CreateUser, Credential, Secret
 from logctl.admin.wording import counted
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.access.acl_rules import OPERATIONS
+from logctl.admin.acls.rules import OPERATIONS
 from logctl.admin.wording import counted
 from logctl.tui.forms.fields import (
     ANY_COMMA,

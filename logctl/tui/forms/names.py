@@ -62,14 +62,14 @@ def _scram_users(session: Session) -> Iterable[str]:
 
 
 def _acl_principals(session: Session) -> Iterable[str]:
-    from logctl.admin.access.acl_rules import Filter
-    from logctl.admin.access.acls import list_rules
+    from logctl.admin.acls.acls import list_rules
+    from logctl.admin.acls.rules import Filter
 
     return [rule.principal for rule in list_rules(session.cluster, Filter(), session.deadline)]
 
 
 def _quota_names(session: Session, kind: str) -> list[str]:
-    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.quotas.quotas import list_quotas
 
     quotas = list_quotas(session.cluster, session.deadline)
     return sorted({name for quota in quotas for part, name in quota.subject.parts if part == kind and name})
@@ -92,13 +92,13 @@ def _users(session: Session) -> Iterable[str]:
 
 
 def _operations(session: Session) -> Iterable[str]:
-    from logctl.admin.access.acl_rules import OPERATIONS
+    from logctl.admin.acls.rules import OPERATIONS
 
     return [*(name for names in OPERATIONS.values() for name in names), "all"]
 
 
 def _limits(session: Session) -> Iterable[str]:
-    from logctl.admin.access.quotas import LIMITS
+    from logctl.admin.quotas.quotas import LIMITS
 
     return LIMITS
 

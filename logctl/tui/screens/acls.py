@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from logctl.admin.access.acl_listing import LISTED, explained_item, explained_lines
+from logctl.admin.acls.listing import LISTED, explained_item, explained_lines
 from logctl.admin.changes.registry import find
 from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
@@ -60,8 +60,8 @@ def _like(items: Sequence[Item]) -> dict[str, Any]:
 
 def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """Revoke exactly the chosen ACLs. Raises UsageError where the arguments would mean others too."""
-    from logctl.admin.access.acl_rules import Rule
-    from logctl.admin.access.acls import Revoke
+    from logctl.admin.acls.acls import Revoke
+    from logctl.admin.acls.rules import Rule
 
     patterns = {item["pattern_type"] for item in items}
     arguments = _described(items) | {"pattern": patterns.pop() if len(patterns) == 1 else "any"}
@@ -81,8 +81,8 @@ def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """Show whether the ACL's principal may do what it speaks of, from the ACLs on the screen."""
-    from logctl.admin.access.acl_explanations import AccessCase, AuthorizerSettings, explain
-    from logctl.admin.access.acl_rules import ANYWHERE, OPERATIONS, Rule
+    from logctl.admin.acls.explanations import AccessCase, AuthorizerSettings, explain
+    from logctl.admin.acls.rules import ANYWHERE, OPERATIONS, Rule
 
     rules = [Rule(*(item[field] for field in Rule._fields)) for item in dashboard.store.items(ACLS.name)]
     [chosen] = items
@@ -98,7 +98,7 @@ def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 def rights_of(principal: str, acls: Sequence[Item], width: int) -> list[Line]:
     """A line for each resource on which the principal, or everyone, is allowed or denied operations; denials first."""
-    from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, Rule
+    from logctl.admin.acls.rules import ANYONE, ANYWHERE, Rule
 
     operations: dict[tuple[bool, str, str], list[str]] = {}
     for item in acls:

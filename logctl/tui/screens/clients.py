@@ -62,7 +62,7 @@ def quota_arguments(items: Sequence[Item]) -> Mapping[str, Any]:
 
 def _removal(items: Sequence[Item]) -> Mapping[str, Any]:
     """Return the arguments that remove the client's most specific quota. Default quotas are left alone."""
-    from logctl.admin.access.quotas import subject_arguments, subject_from
+    from logctl.admin.quotas.quotas import subject_arguments, subject_from
 
     own = [quota for quota in items[0]["quotas"] if any(part["name"] for part in quota["entity"])]
     if not own:
@@ -132,7 +132,7 @@ class ClientsView(TopicPage):
         return all_listed([column for column in columns if not (self.topic and column.title == "TOPICS")], styles)
 
     def detail(self, item: Item, width: int) -> Detail:
-        from logctl.admin.access.quotas import limit_text, subject_from
+        from logctl.admin.quotas.quotas import limit_text, subject_from
 
         quotas = [
             f"{quota['limit']} {limit_text(quota['limit'], quota['value'])} of {subject_from(quota['entity']).phrase}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.access.quota_listing import LIMIT_OF_COLUMN
+from logctl.admin.quotas.listing import LIMIT_OF_COLUMN
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.optional import OptionalView, optional_source
@@ -24,8 +24,8 @@ QUOTAS: Final = optional_source("quotas", "DescribeClientQuotas", 10.0, "quota l
 
 
 def _read_use(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.access.quota_explanations import present_use
-    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.quotas.explanations import present_use
+    from logctl.admin.quotas.quotas import list_quotas
 
     cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline)
@@ -39,20 +39,20 @@ _USE: Final = PolledSource("use of quotas", 3.0, _read_use, of_window=True)
 
 
 def _whose(item: Item) -> dict[str, Any]:
-    from logctl.admin.access.quotas import subject_arguments, subject_from
+    from logctl.admin.quotas.quotas import subject_arguments, subject_from
 
     return subject_arguments(subject_from(item["entity"]))
 
 
 def _edit(items: Sequence[Item]) -> Mapping[str, Any]:
-    from logctl.admin.access.quotas import typed_limit
+    from logctl.admin.quotas.quotas import typed_limit
 
     return {**_whose(items[0]), "limits": {key: typed_limit(key, value) for key, value in items[0]["limits"].items()}}
 
 
 def limits_of(quota: Item) -> list[tuple[str, Line]]:
     """Each limit by its name, with its value and scope."""
-    from logctl.admin.access.quotas import LIMITS, limit_text
+    from logctl.admin.quotas.quotas import LIMITS, limit_text
 
     return [
         (name, [(limit_text(name, value), ""), (f" {LIMITS[name].each}" if name in LIMITS else "", MUTED)])
@@ -121,7 +121,7 @@ class QuotasView(OptionalView):
         return {key: rates[key] / limit for key, limit in quota["limits"].items() if key in rates and limit}
 
     def detail(self, item: Item, width: int) -> Detail:
-        from logctl.admin.access.quotas import limit_text
+        from logctl.admin.quotas.quotas import limit_text
 
         limits, shares = dict(limits_of(item)), self._shares(item)
         for key, share in shares.items():

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.access.acl_listing import LISTED
-from logctl.admin.access.acl_rules import Filter, Rule
+from logctl.admin.acls.listing import LISTED
+from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.changes.registry import find
 from logctl.admin.listings.columns import Column
 from logctl.client.names import check_name

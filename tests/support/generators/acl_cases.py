@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from ipaddress import ip_address, ip_network
 
-from logctl.admin.access.acl_rules import CLUSTER_NAME, OPERATIONS, Rule
+from logctl.admin.acls.rules import CLUSTER_NAME, OPERATIONS, Rule
 
 HOSTS = ("*", "*", "*", "*", "127.0.0.1", "127.0.0.2", "127.0.0.0/30", "127.0.0.0/8", "127.0.0.1/32", "10.0.0.0/8")
 ADDRESSES = ("127.0.0.1", "127.0.0.2", "127.0.0.9")

@@ -17,8 +17,9 @@ from support.generators.script_lines import PASSWORDS
 from support.sessions import session_of
 from support.waiting import wait_until
 
-from logctl.admin.access import acls, quotas
-from logctl.admin.access.acl_rules import Filter, PrincipalsAndHosts, rules_for
+from logctl.admin.acls import acls
+from logctl.admin.acls.rules import Filter, PrincipalsAndHosts, rules_for
+from logctl.admin.quotas import quotas
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -10,7 +10,7 @@ from support.generators.acl_cases import NAMES, random_rule, stated
 from support.generators.permission_cases import REFUSALS, PermissionCase, codes_in, request_of
 from support.waiting import settles
 
-from logctl.admin.access.acl_rules import CLUSTER_NAME
+from logctl.admin.acls.rules import CLUSTER_NAME
 
 _NO_ACL = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from support.command_runner import run_command
 
-from logctl.admin.access.acl_rules import check_principal
+from logctl.admin.acls.rules import check_principal
 from logctl.admin.changes.registry import changes, find, written_operation
 from logctl.admin.configs.input import refer_secrets
 from logctl.admin.playbooks.parameters import TYPES

@@ -10,12 +10,12 @@ import pytest
 from support.fakes.scripted import ScriptedCluster, topic_id
 from support.sessions import session_of
 
-from logctl.admin.access import tokens
 from logctl.admin.changes.events import Verified
 from logctl.admin.changes.executor import execute
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, delete
+from logctl.admin.users import tokens
 from logctl.client.admin.tokens import set_token_expiry
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline

@@ -18,8 +18,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.access.quotas import Quota
     from logctl.admin.groups.commit_times import RecentCommits
+    from logctl.admin.quotas.quotas import Quota
     from logctl.client.admin.quotas import ObservedRate
     from logctl.security.quotas import Names
 
@@ -70,7 +70,7 @@ class ClusterProbes:
         return {}
 
     def consumer_quotas(self) -> list[Quota]:
-        from logctl.admin.access.quotas import list_quotas
+        from logctl.admin.quotas.quotas import list_quotas
 
         with suppress(LogctlError):
             return [quota for quota in list_quotas(self._cluster, self._deadline) if CONSUMER_RATE in quota.limits]

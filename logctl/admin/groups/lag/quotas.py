@@ -19,7 +19,7 @@ from logctl.admin.groups.lag.probes import CONSUMER_RATE, ClusterProbes
 from logctl.admin.groups.lag.verdict import LagVerdict
 
 if TYPE_CHECKING:
-    from logctl.admin.access.quotas import Quota
+    from logctl.admin.quotas.quotas import Quota
 
 _REACHED: Final = 0.7
 _KEPT_S: Final = 65.0
@@ -49,8 +49,8 @@ class QuotaTracker:
         )
         by_name = {judged.found.group.name: judged for judged in groups}
         for client_id, by_group in _byte_rates(groups).items():
-            from logctl.admin.access.quota_explanations import explain, names_of
-            from logctl.admin.access.quotas import limit_text
+            from logctl.admin.quotas.explanations import explain, names_of
+            from logctl.admin.quotas.quotas import limit_text
 
             names = names_of(None, client_id, None)
             if not (limits := next(kind.limits for kind in explain(quotas, names, {}) if kind.key == CONSUMER_RATE)):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from logctl.admin.access.acl_rules import Filter, Rule, entry_of
-from logctl.admin.access.acls import list_rules
+from logctl.admin.acls.acls import list_rules
+from logctl.admin.acls.rules import Filter, Rule, entry_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.link import NotOffered

@@ -6,15 +6,15 @@ from collections.abc import Iterator, Sequence
 from hashlib import sha256
 from typing import Final, NamedTuple
 
-from logctl.admin.access.acl_rules import Rule
-from logctl.admin.access.acls import Grant
-from logctl.admin.access.quotas import ImportQuotas, Quota, subject_from
+from logctl.admin.acls.acls import Grant
+from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_reading
+from logctl.admin.quotas.quotas import ImportQuotas, Quota, subject_from
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted, listed
 from logctl.client.positions import parse_time_ms

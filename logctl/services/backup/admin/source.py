@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from logctl.admin.access.acl_rules import Filter
-from logctl.admin.access.acls import list_rules
-from logctl.admin.access.quotas import list_quotas
+from logctl.admin.acls.acls import list_rules
+from logctl.admin.acls.rules import Filter
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
+from logctl.admin.quotas.quotas import list_quotas
 from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings, topic_settings
 from logctl.client.admin.group_states import listed_groups

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator
 from itertools import chain
 from typing import Final
 
-from logctl.admin.access.acl_rules import rule_of
+from logctl.admin.acls.rules import rule_of
 from logctl.client.admin.acls import describe_acls
 from logctl.client.admin.groups import group_operations
 from logctl.client.deadline import Deadline

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Annotated, Any, Final, TypedDict
 
-from logctl.admin.access.acl_rules import rule_of
+from logctl.admin.acls.rules import rule_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple, NotRequired
 
-from logctl.admin.access.acl_rules import rule_of
+from logctl.admin.acls.rules import rule_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session

@@ -6,8 +6,8 @@ import hashlib
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.access.acl_rules import rule_of
-from logctl.admin.access.acls import Grant, RevokeRules
+from logctl.admin.acls.acls import Grant, RevokeRules
+from logctl.admin.acls.rules import rule_of
 from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.configs.changes import ChangeSettings

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from logctl.admin.access.acl_rules import rule_of
+from logctl.admin.acls.rules import rule_of
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from logctl.admin.access.acl_rules import rule_of
+from logctl.admin.acls.rules import rule_of
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions

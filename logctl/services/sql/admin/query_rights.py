@@ -14,11 +14,11 @@ from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.access import acls
-from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
-from logctl.admin.access.acl_explanations import AccessCase, explain
-from logctl.admin.access.acl_rules import ANYWHERE, Filter, Rule, code_of, rule_from
-from logctl.admin.access.acls import RulesArguments
+from logctl.admin.acls import acls
+from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
+from logctl.admin.acls.acls import RulesArguments
+from logctl.admin.acls.explanations import AccessCase, explain
+from logctl.admin.acls.rules import ANYWHERE, Filter, Rule, code_of, rule_from
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest

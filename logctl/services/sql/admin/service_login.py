@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
-from logctl.admin.access.acl_rules import Filter
-from logctl.admin.access.acls import list_rules
-from logctl.admin.access.secured_folder import new_password, write_login
-from logctl.admin.access.users import AlterUser, CreateUser, Credential
+from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
+from logctl.admin.acls.acls import list_rules
+from logctl.admin.acls.rules import Filter
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
+from logctl.admin.nodes.secured_folder import new_password, write_login
+from logctl.admin.users.users import AlterUser, CreateUser, Credential
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied

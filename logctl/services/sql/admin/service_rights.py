@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from logctl.admin.access.acl_rules import Filter, Rule
+from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.wording import listed
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
 

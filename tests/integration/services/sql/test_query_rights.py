@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator
 
-from logctl.admin.access.access_settings import AuthorizerSettings
-from logctl.admin.access.acl_rules import Rule
+from logctl.admin.acls.access_settings import AuthorizerSettings
+from logctl.admin.acls.rules import Rule
 from logctl.embedded import Node
 from logctl.services.sql.admin.query_rights import ClusterAccess, missing_rules, service_rule, service_rules
 from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, reach_warnings

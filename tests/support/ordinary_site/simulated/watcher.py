@@ -10,7 +10,6 @@ from support.fakes.cluster_views import SOUND
 from support.ordinary_site.simulated.application import GROUP, TOPIC, Application, wall_ms
 from support.ordinary_site.simulated.stories import FAULT
 
-from logctl.admin.access.quotas import Quota, Subject
 from logctl.admin.groups.commit_times import summary_of
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.model import JudgedGroup
@@ -18,6 +17,7 @@ from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
+from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 

@@ -11,7 +11,7 @@ import pytest
 import yaml
 from support.command_runner import run_command
 
-from logctl.admin.access import secured_folder
+from logctl.admin.nodes import secured_folder
 from logctl.local import start_options
 from logctl.local.secured_folder import secured_settings
 from logctl.local.start_options import StartOptions

@@ -7,9 +7,9 @@ from textwrap import dedent
 
 import pytest
 
-from logctl.admin.access.acl_rules import Rule
-from logctl.admin.access.quotas import Quota, Subject
+from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.documents import documents_in, files_of
+from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import (
     Declared,

@@ -9,17 +9,19 @@ from typing import Any
 import pytest
 from unit.admin.changes.test_plans import topic
 
-from logctl.admin.access import acls, quotas, users
-from logctl.admin.access.acl_rules import Rule
-from logctl.admin.access.quotas import Subject
+from logctl.admin.acls import acls
+from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.documents import documents_in
 from logctl.admin.changes.executor import agrees, state_of
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, Topic
 from logctl.admin.configs.setting_names import OF_TOPICS
+from logctl.admin.quotas import quotas
+from logctl.admin.quotas.quotas import Subject
 from logctl.admin.state.export import topic_document
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.plan import ApplyState
+from logctl.admin.users import users
 from logctl.client.admin.configs import Config
 from logctl.common.errors import OperationFailed, UsageError
 

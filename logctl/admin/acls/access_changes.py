@@ -25,8 +25,8 @@ from dataclasses import dataclass, field
 from functools import cache, lru_cache
 from typing import Final, NamedTuple
 
-from logctl.admin.access.access_settings import AuthorizerSettings
-from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Rule, code_of
+from logctl.admin.acls.access_settings import AuthorizerSettings
+from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Rule, code_of
 from logctl.client.admin.acls import needs_parsing
 from logctl.security.acl_index import IMPLIED_BY
 from logctl.wire.addresses import includes, java_spelling, network_of

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS
-from logctl.admin.access.access_settings import AuthorizerSettings as AuthorizerSettings
-from logctl.admin.access.acl_listing import ANSWERS
-from logctl.admin.access.acl_rules import (
+from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS
+from logctl.admin.acls.access_settings import AuthorizerSettings as AuthorizerSettings
+from logctl.admin.acls.listing import ANSWERS
+from logctl.admin.acls.rules import (
     ANYONE,
     ANYWHERE,
     CLUSTER_NAME,

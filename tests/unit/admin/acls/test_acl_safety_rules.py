@@ -6,11 +6,11 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import fix_results, offline_session
 
-from logctl.admin.access import access_settings, acls
-from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings
-from logctl.admin.access.acl_arguments import filter_of, preset_of, principals_of
-from logctl.admin.access.acl_explanations import acl_command
-from logctl.admin.access.acl_rules import (
+from logctl.admin.acls import access_settings, acls
+from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings
+from logctl.admin.acls.arguments import filter_of, preset_of, principals_of
+from logctl.admin.acls.explanations import acl_command
+from logctl.admin.acls.rules import (
     CLUSTER_NAME,
     Filter,
     PrincipalsAndHosts,

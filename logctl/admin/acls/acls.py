@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
-from logctl.admin.access.unmatchable import acl_mismatches, principal_warnings
+from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
+from logctl.admin.acls.unmatchable import acl_mismatches, principal_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo

@@ -6,8 +6,11 @@ import json
 
 import pytest
 
-from logctl.admin.access.quota_explanations import explain, names_of
-from logctl.admin.access.quotas import (
+from logctl.admin.changes.executor import agrees
+from logctl.admin.changes.operation import Risk
+from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.quotas.explanations import explain, names_of
+from logctl.admin.quotas.quotas import (
     EVERY,
     ChangeQuota,
     ImportQuotas,
@@ -17,9 +20,6 @@ from logctl.admin.access.quotas import (
     parse_limit,
     subject_from,
 )
-from logctl.admin.changes.executor import agrees
-from logctl.admin.changes.operation import Risk
-from logctl.admin.changes.snapshot import Snapshot
 from logctl.client.admin.quotas import ObservedRate
 from logctl.common.errors import UsageError
 

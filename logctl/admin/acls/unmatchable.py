@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, Rule
+from logctl.admin.acls.rules import ANYONE, ANYWHERE, Rule
 from logctl.client.names import legal
 from logctl.common.errors import UsageError
 from logctl.security.distinguished_name import brokers_spelling

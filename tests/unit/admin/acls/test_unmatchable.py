@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.access.acl_rules import Rule
-from logctl.admin.access.acls import Grant
-from logctl.admin.access.quotas import ChangeQuota, Subject
+from logctl.admin.acls.acls import Grant
+from logctl.admin.acls.rules import Rule
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.quotas.quotas import ChangeQuota, Subject
 from logctl.common.errors import UsageError
 
 GRANT = {"principal": ["User:bob"], "operation": ["all"], "topic": ["orders"]}

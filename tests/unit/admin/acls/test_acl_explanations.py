@@ -6,9 +6,9 @@ import shlex
 
 import pytest
 
-from logctl.admin.access.acl_explanations import AccessCase, AuthorizerSettings, cases_of, explain
-from logctl.admin.access.acl_listing import explained_item
-from logctl.admin.access.acl_rules import Rule
+from logctl.admin.acls.explanations import AccessCase, AuthorizerSettings, cases_of, explain
+from logctl.admin.acls.listing import explained_item
+from logctl.admin.acls.rules import Rule
 from logctl.common.errors import UsageError
 
 READ = AccessCase("User:ann", "", "read", "topic", "orders")

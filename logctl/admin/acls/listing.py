@@ -11,8 +11,8 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
-    from logctl.admin.access.acl_explanations import Explanation
-    from logctl.admin.access.acl_rules import Rule
+    from logctl.admin.acls.explanations import Explanation
+    from logctl.admin.acls.rules import Rule
 
 ANSWERS = {True: "allowed", False: "denied", None: "unknown"}
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from logctl.admin.access.acl_rules import PrincipalsAndHosts, Rule, streams_rules
-from logctl.admin.access.acls import granting, revoking
-from logctl.admin.access.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject
+from logctl.admin.acls.acls import granting, revoking
+from logctl.admin.acls.rules import PrincipalsAndHosts, Rule, streams_rules
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.quotas.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject
 
 
 @pytest.mark.parametrize(

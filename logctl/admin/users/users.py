@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
+from logctl.admin.acls.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State

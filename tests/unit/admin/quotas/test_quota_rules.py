@@ -5,7 +5,6 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import fix_results
 
-from logctl.admin.access.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject, parse_limit, parts_of
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.clients.survey import ClientSurvey, SeenClient
@@ -13,6 +12,7 @@ from logctl.admin.consequences import quota_check, quotas
 from logctl.admin.consequences.quota_reach import CONSUME_RATE as READ
 from logctl.admin.consequences.quota_reach import PRODUCE_RATE as WRITE
 from logctl.admin.consequences.quota_reach import QuotaReach, oversized_batches
+from logctl.admin.quotas.quotas import EVERY, ChangeQuota, ImportQuotas, Quota, Subject, parse_limit, parts_of
 from logctl.common.errors import UsageError
 
 SAFE, DISRUPTIVE, _ = Risk

@@ -9,7 +9,8 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 
-from logctl.admin.access.acl_rules import (
+from logctl.admin.acls.acls import EVERY, Grant, Revoke, RevokeRules, list_rules, revoke
+from logctl.admin.acls.rules import (
     Filter,
     PrincipalsAndHosts,
     Rule,
@@ -19,7 +20,6 @@ from logctl.admin.access.acl_rules import (
     rules_for,
     word_from,
 )
-from logctl.admin.access.acls import EVERY, Grant, Revoke, RevokeRules, list_rules, revoke
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.client.connections import Client, parse_addresses

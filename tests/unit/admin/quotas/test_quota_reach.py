@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.access.access_settings import lacks_logins
-from logctl.admin.access.quotas import Subject
+from logctl.admin.acls.access_settings import lacks_logins
 from logctl.admin.changes.consequence import Severity
 from logctl.admin.clients.survey import ClientSurvey, SeenClient
 from logctl.admin.consequences.quota_reach import CONSUME_RATE, QuotaReach, oversized_batches
+from logctl.admin.quotas.quotas import Subject
 
 APP, ANN = Subject((("client-id", "app"),)), Subject((("user", "ann"),))
 CLIENTS, USERS = Subject((("client-id", None),)), Subject((("user", None),))

@@ -12,11 +12,11 @@ from typing import Any
 import pytest
 from support.sessions import session_of
 
-from logctl.admin.access.users import EVERY, AlterUser, CreateUser, Credential, DeleteUser, set_password
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.contexts.session import FrontEnd
+from logctl.admin.users.users import EVERY, AlterUser, CreateUser, Credential, DeleteUser, set_password
 from logctl.client.admin.users import salted_password
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
@@ -53,7 +53,7 @@ def test_a_plan_may_hold_where_the_password_is_found() -> None:
 
 
 def test_a_password_that_a_file_cannot_hold_is_missed_with_what_to_do(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("logctl.admin.access.users.need", lambda *_: None)
+    monkeypatch.setattr("logctl.admin.users.users.need", lambda *_: None)
     arguments = {"name": "alice", "mechanism": "SCRAM-SHA-256", "iterations": 4096, "password": "(not shown)"}
     unused: Any = None
     with pytest.raises(UsageError, match="is not in the plan") as refused:

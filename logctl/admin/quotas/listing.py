@@ -11,8 +11,8 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
 
 if TYPE_CHECKING:
-    from logctl.admin.access.quota_explanations import ExplainedQuota
-    from logctl.admin.access.quotas import Quota
+    from logctl.admin.quotas.explanations import ExplainedQuota
+    from logctl.admin.quotas.quotas import Quota
 
 
 class QuotaEntityPart(TypedDict):
@@ -41,7 +41,7 @@ class DescribedQuota(TypedDict):
 
 def _column(title: str, key: str) -> Column:
     def cell(quota: Mapping[str, Any]) -> str | None:
-        from logctl.admin.access.quotas import limit_text
+        from logctl.admin.quotas.quotas import limit_text
 
         return limit_text(key, quota["limits"][key]) if key in quota["limits"] else None
 
@@ -64,13 +64,13 @@ LISTED = Listing(
 
 
 def _figure(row: Mapping[str, Any]) -> str:
-    from logctl.admin.access.quotas import limit_text
+    from logctl.admin.quotas.quotas import limit_text
 
     return limit_text(row["limit"], row["value"])
 
 
 def _number(row: Mapping[str, Any]) -> object:
-    from logctl.admin.access.quotas import exact
+    from logctl.admin.quotas.quotas import exact
 
     return exact(row["value"])
 
@@ -106,7 +106,7 @@ class ExplainedLimit(TypedDict):
 
 
 def _verdict(item: Mapping[str, Any]) -> str:
-    from logctl.admin.access.quotas import limit_text
+    from logctl.admin.quotas.quotas import limit_text
 
     if item["limit"] is None:
         return f"{item['name']}: not limited\n"
@@ -120,7 +120,7 @@ def _verdict(item: Mapping[str, Any]) -> str:
 
 
 def _applied_figure(row: Mapping[str, Any]) -> str:
-    from logctl.admin.access.quotas import exact
+    from logctl.admin.quotas.quotas import exact
 
     return str(exact(row["value"]))
 
@@ -172,7 +172,7 @@ def quota_item(quota: Quota) -> ListedQuota:
 
 
 def described_limit(key: str, value: float) -> DescribedLimit:
-    from logctl.admin.access.quotas import LIMITS
+    from logctl.admin.quotas.quotas import LIMITS
 
     known = LIMITS.get(key)
     return {

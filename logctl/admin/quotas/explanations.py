@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin.access.quotas import LIMITS, Quota, Subject
+from logctl.admin.quotas.quotas import LIMITS, Quota, Subject
 from logctl.client.admin.quotas import ObservedRate, quota_usage
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -19,7 +19,7 @@ CERTIFICATE_DAYS: Final = 825
 
 def make_files(folder: Path) -> None:
     """Create the certificates and the first user's properties, as far as they are missing. Raises LogctlError."""
-    from logctl.admin.access.certificates import WantedCertificate, make
+    from logctl.admin.nodes.certificates import WantedCertificate, make
 
     wanted = [WantedCertificate("node", ("localhost", "127.0.0.1", "::1"))]
     make(admin_properties(folder).parent, wanted, CERTIFICATE_DAYS, replace=False)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import itertools
 import random
 
-from logctl.admin.access.quota_explanations import explain
-from logctl.admin.access.quotas import Quota, Subject
 from logctl.admin.consequences.quotas import quota_rows
+from logctl.admin.quotas.explanations import explain
+from logctl.admin.quotas.quotas import Quota, Subject
 from logctl.security.quotas import client
 
 KEY = "producer_byte_rate"

@@ -5,7 +5,8 @@ from __future__ import annotations
 import sys
 from typing import NamedTuple
 
-from logctl.admin.access.users import (
+from logctl.admin.contexts.session import Session
+from logctl.admin.users.users import (
     DEFAULT_ITERATIONS,
     AlterUser,
     CreateUser,
@@ -15,7 +16,6 @@ from logctl.admin.access.users import (
     refuse_unreadable,
     typed_password,
 )
-from logctl.admin.contexts.session import Session
 from logctl.common.files.input_clock import waiting_for_input
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from logctl.admin.access.acl_rules import (
+from logctl.admin.acls.acls import Grant, RevokeRules
+from logctl.admin.acls.rules import (
     CLUSTER_NAME,
     Filter,
     PrincipalsAndHosts,
@@ -13,8 +14,7 @@ from logctl.admin.access.acl_rules import (
     check_principal,
     word_from,
 )
-from logctl.admin.access.acls import Grant, RevokeRules
-from logctl.admin.access.unmatchable import acl_mismatches, refuse_certain
+from logctl.admin.acls.unmatchable import acl_mismatches, refuse_certain
 from logctl.common.errors import UsageError
 from logctl.wire.addresses import java_spelling
 

@@ -1,1 +1,0 @@
-"""Access rules, users and quotas."""

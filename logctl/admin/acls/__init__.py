@@ -1,0 +1,1 @@
+"""ACLs: listing, granting and revoking them, and explaining a decision."""

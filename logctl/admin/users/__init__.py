@@ -1,0 +1,1 @@
+"""Users with passwords, and delegation tokens."""
