@@ -157,7 +157,7 @@ def _properties(masks: Iterable[str], registry: str | None, connect: str | None,
 
 def _check_incidents(incidents: Iterable[str], demo: bool) -> None:
     for name in incidents:
-        from logctl.local.demo.cluster import check_incident
+        from logctl.sandbox.demo.cluster import check_incident
 
         if not demo:
             raise UsageError("--incident works only with --demo", "add --demo")
@@ -167,7 +167,7 @@ def _check_incidents(incidents: Iterable[str], demo: bool) -> None:
 def _show_demo(
     view: str, about: str, read_only: bool, record: Path | None, properties: list[str], incidents: Iterable[str]
 ) -> None:
-    from logctl.local.demo.cluster import demo_cluster
+    from logctl.sandbox.demo.cluster import demo_cluster
 
     record = None if record is None else record.absolute()
     with demo_cluster() as cluster:

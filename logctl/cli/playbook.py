@@ -287,7 +287,7 @@ def rehearse(
     """
     from logctl.cli.local.terminal import TERMINAL
     from logctl.cli.shell.playbook_run import PlaybookAccount
-    from logctl.local.rehearsal.cluster import check_rehearsal, parse_fault, rehearse_steps, rehearsed
+    from logctl.sandbox.rehearsal.cluster import check_rehearsal, parse_fault, rehearse_steps, rehearsed
 
     playbook = _open(name)
     values = _values(playbook, parameters)

@@ -22,12 +22,12 @@ from logctl.admin.catalogue.read_registry import find_read
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
-from logctl.local.demo.cluster import DemoCluster, demo_cluster, user_folders
-from logctl.local.demo.features import DemoFeatures
+from logctl.sandbox.demo.cluster import DemoCluster, demo_cluster, user_folders
+from logctl.sandbox.demo.features import DemoFeatures
 
 PROGRAM = """
 import sys
-from logctl.local.demo.cluster import demo_cluster
+from logctl.sandbox.demo.cluster import demo_cluster
 with demo_cluster() as cluster:
     cluster.add_features()
     cluster.wait()
@@ -36,7 +36,7 @@ with demo_cluster() as cluster:
 """
 WHOLE_DEMO = """
 import json, sys
-from logctl.local.demo.cluster import demo_cluster
+from logctl.sandbox.demo.cluster import demo_cluster
 with demo_cluster() as cluster:
     cluster.add_features()
     cluster.wait_for_features()
@@ -180,6 +180,6 @@ def test_a_demo_that_does_not_start_reports_the_reason(wait, monkeypatch):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
-        monkeypatch.setattr("logctl.local.demo.cluster.distinct_ports", lambda: lambda wanted: port)
+        monkeypatch.setattr("logctl.sandbox.demo.cluster.distinct_ports", lambda: lambda wanted: port)
         with demo_cluster() as cluster, pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"):
             wait(cluster)

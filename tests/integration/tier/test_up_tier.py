@@ -17,8 +17,8 @@ from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.nodes.nodes import list_nodes
 from logctl.admin.nodes.shared_settings import inherited_settings, read_shared_settings
 from logctl.local import local_nodes, start_options
-from logctl.local.rehearsal.cluster import rehearsed
 from logctl.local.reporter import Reporter
+from logctl.sandbox.rehearsal.cluster import rehearsed
 from logctl.tier import names
 
 __all__ = ["up"]

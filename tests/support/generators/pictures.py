@@ -12,7 +12,7 @@ from pathlib import Path
 from support.dashboard import Dashboard
 
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
-from logctl.local.demo.cluster import demo_cluster
+from logctl.sandbox.demo.cluster import demo_cluster
 from logctl.tui.app import DashboardApp
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector

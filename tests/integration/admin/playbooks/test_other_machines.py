@@ -27,8 +27,8 @@ from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.remote.events import RemoteOutput
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
-from logctl.local.rehearsal.cluster import RehearsedCluster, rehearse_steps, rehearsed
 from logctl.local.reporter import Reporter
+from logctl.sandbox.rehearsal.cluster import RehearsedCluster, rehearse_steps, rehearsed
 
 
 @pytest.fixture(scope="module")

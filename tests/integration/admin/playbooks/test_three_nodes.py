@@ -26,8 +26,8 @@ from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.parameters import values_of
 from logctl.common.node_description import DESCRIPTION
 from logctl.local import local_nodes
-from logctl.local.rehearsal.cluster import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 from logctl.local.reporter import Reporter
+from logctl.sandbox.rehearsal.cluster import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 
 pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
 

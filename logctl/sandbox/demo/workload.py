@@ -33,8 +33,8 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.local.demo.consumer import DemoConsumer, DemoGroup, work_off
-from logctl.local.demo.records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment
+from logctl.sandbox.demo.consumer import DemoConsumer, DemoGroup, work_off
+from logctl.sandbox.demo.records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment
 
 _TIMEOUT_S: Final = 30.0
 _PRODUCE_TIMEOUT_S: Final = 10.0

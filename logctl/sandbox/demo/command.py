@@ -1,4 +1,4 @@
-"""Runs a command or service for `logctl dash --demo`: `python -m logctl.local.demo.command DESCRIPTOR WORD...`.
+"""Runs a command or service for `logctl dash --demo`: `python -m logctl.sandbox.demo.command DESCRIPTOR WORD...`.
 
 DESCRIPTOR is the reading end of a pipe from the demo's process. The command ends with that process, also after a kill.
 """

@@ -1,4 +1,4 @@
-"""Runs the cluster of `logctl dash --demo`: `python -m logctl.local.demo.process FOLDER PORT...`.
+"""Runs the cluster of `logctl dash --demo`: `python -m logctl.sandbox.demo.process FOLDER PORT...`.
 
 What is being done is written to stdout, a sentence a line, then 'ready'. Each line of stdin names an incident to
 stage, or is 'features', which adds the parts of `features.py`. These write 'view NAME REASON' for views that are
@@ -23,15 +23,15 @@ from logctl.common.errors import LogctlError
 from logctl.common.node_description import LocalNode
 from logctl.common.ports import free_port
 from logctl.local import known_folders, local_nodes, start_options
-from logctl.local.demo.cluster import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
 from logctl.local.lifecycle import bring_up, parent_pipe
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartChoice
 from logctl.local.start_plan import NodeStart
+from logctl.sandbox.demo.cluster import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
 from logctl.tier.names import URL_SETTING
 
 if TYPE_CHECKING:
-    from logctl.local.demo.workload import DemoWorkload
+    from logctl.sandbox.demo.workload import DemoWorkload
 
 _START_TIMEOUT_S: Final = 120.0
 _VICTIM: Final = 2
@@ -107,7 +107,7 @@ def start_nodes(folder: Path, ports: Sequence[int], reading: int, more: Mapping[
 
 
 def _workload_of(starts: Sequence[NodeStart], stopped: threading.Event) -> DemoWorkload:
-    from logctl.local.demo.workload import DemoWorkload
+    from logctl.sandbox.demo.workload import DemoWorkload
 
     return DemoWorkload([address for start in starts for address in start.node.addresses], stopped)
 
@@ -115,7 +115,7 @@ def _workload_of(starts: Sequence[NodeStart], stopped: threading.Event) -> DemoW
 def _work(
     folder: Path, starts: Sequence[NodeStart], reading: int, requests: SimpleQueue[str | None], stopped: threading.Event
 ) -> None:
-    from logctl.local.demo.features import DemoCommands, DemoFeatures
+    from logctl.sandbox.demo.features import DemoCommands, DemoFeatures
 
     starting = threading.Lock()
 

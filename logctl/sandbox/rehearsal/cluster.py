@@ -45,11 +45,11 @@ from logctl.local.bundled.ephemeral import SETTINGS
 from logctl.local.bundled.settings import new_layout
 from logctl.local.bundled.several_nodes import format_new_cluster
 from logctl.local.lifecycle import bring_up, parent_pipe
-from logctl.local.rehearsal.keeper import NODES
-from logctl.local.rehearsal.machines import RehearsedMachines, known_hosts_of
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartChoice
 from logctl.local.start_options import StartOptions
+from logctl.sandbox.rehearsal.keeper import NODES
+from logctl.sandbox.rehearsal.machines import RehearsedMachines, known_hosts_of
 from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 LARGEST: Final = 9
@@ -166,7 +166,7 @@ def rehearsed(session: Session, reporter: Reporter) -> Iterator[RehearsedCluster
 def _passing_folder() -> Iterator[Path]:
     """A temporary folder. It goes, with the nodes in it, when this process ends, however that is."""
     folder = Path(tempfile.mkdtemp(prefix="logctl-rehearsal-"))
-    command = [sys.executable, "-P", "-m", "logctl.local.rehearsal.keeper", str(folder)]
+    command = [sys.executable, "-P", "-m", "logctl.sandbox.rehearsal.keeper", str(folder)]
     keeper = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
     try:
         yield folder

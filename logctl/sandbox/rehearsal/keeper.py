@@ -1,4 +1,4 @@
-"""Ends a rehearsal, however its command ends: `python -m logctl.local.rehearsal.keeper FOLDER`.
+"""Ends a rehearsal, however its command ends: `python -m logctl.sandbox.rehearsal.keeper FOLDER`.
 
 It waits until stdin ends, which also happens when the command is killed. Then it kills the nodes of the folder and
 removes the folder.

@@ -55,7 +55,7 @@ class DemoCluster:
         self.notices = {view: text.format(address=f"127.0.0.1:{ports[0]}") for view, text in _NEEDS_JVM.items()}
         self._ready, self._complete = threading.Event(), threading.Event()
         self._failure = ""
-        command = [sys.executable, "-P", "-m", "logctl.local.demo.process", str(self.folder), *ports]
+        command = [sys.executable, "-P", "-m", "logctl.sandbox.demo.process", str(self.folder), *ports]
         with open(self.folder / "demo.log", "wb") as log:
             self._process = subprocess.Popen(
                 command,

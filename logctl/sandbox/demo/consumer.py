@@ -20,7 +20,7 @@ from logctl.client.routing import Cluster
 from logctl.client.share_consumer import ShareConsumer
 from logctl.client.share_session import ShareOutcome
 from logctl.common.errors import LogctlError
-from logctl.local.demo.records import POISON_HEADER
+from logctl.sandbox.demo.records import POISON_HEADER
 
 _TIMEOUT_S: Final = 10.0
 _COMMIT_EVERY_S: Final = 1.0

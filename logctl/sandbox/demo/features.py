@@ -25,13 +25,13 @@ from typing import IO, TYPE_CHECKING, Final
 
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.local import services
-from logctl.local.demo import records as demo_records
-from logctl.local.demo.consumer import DemoGroup
+from logctl.sandbox.demo import records as demo_records
+from logctl.sandbox.demo.consumer import DemoGroup
 from logctl.services.registry.model.packages import require_registry_packages
 from logctl.services.sql.model.packages import require_sql_packages
 
 if TYPE_CHECKING:
-    from logctl.local.demo.workload import DemoWorkload
+    from logctl.sandbox.demo.workload import DemoWorkload
 
 _POLL_S: Final = 0.2
 _PASSWORD_VARIABLE: Final = "DEMO_PASSWORD"
@@ -90,7 +90,7 @@ class DemoCommands:
             process.wait()
 
     def _spawn(self, command: str, output: int | IO[str]) -> subprocess.Popen[str]:
-        words = [sys.executable, "-P", "-m", "logctl.local.demo.command", str(self._parent_pipe)]
+        words = [sys.executable, "-P", "-m", "logctl.sandbox.demo.command", str(self._parent_pipe)]
         with self._lock:
             if self.closed.is_set():
                 raise Cancelled("the command was not run, because the demo cluster has been stopped")
