@@ -173,7 +173,7 @@ class Node:
 
     @contextmanager
     def _cluster(self) -> Iterator[tuple[Cluster, Deadline]]:
-        from logctl.client.connections import Client, parse_addresses
+        from logctl.client.connection.client import Client, parse_addresses
         from logctl.client.deadline import Deadline
         from logctl.client.routing import Cluster
 

@@ -15,7 +15,7 @@ from typing import Final
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.api.messages import Messages, hints_in_tracebacks, refuse_prompt
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, DeadlineExceeded, Unreachable, UsageError
 

@@ -15,9 +15,9 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl import __version__
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, NeedsKRaft, refusal
 from logctl.wire.api import API, BY_NAME, OWN_KEYS
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from logctl.client.connections import Lost
+from logctl.client.connection.client import Lost
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import Address
 from logctl.client.routing import Cluster, ClusterBroker, refusal, refusal_in
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.wire import errors

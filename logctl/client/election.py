@@ -13,9 +13,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.client.consuming.group_member import ClassicMembership, GroupMember, GroupOccupied
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ClassicMembership, GroupMember, GroupOccupied
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 

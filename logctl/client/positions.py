@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.client.consuming.read_errors import STORAGE_FAULTS, may_pass, read_refusal
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.read_errors import STORAGE_FAULTS, may_pass, read_refusal
 from logctl.client.read_requests import entries_request
 from logctl.client.routing import Cluster, leaderless
 from logctl.common.durations import CLOCK_SKEW_MS, parse_duration_s, span_ms

@@ -87,7 +87,7 @@ def all_together(cluster: Cluster, reads: Iterable[Callable[[], A]]) -> list[A]:
     functions = list(reads)
     if cluster.reading is None or len(functions) < 2:
         return [read() for read in functions]
-    from logctl.client.turns import run_in_turns
+    from logctl.client.connection.turns import run_in_turns
 
     return run_in_turns(functions)
 

@@ -26,10 +26,10 @@ from enum import Enum
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
 
-from logctl.client.connections import Client, Gathered, Lost
+from logctl.client.connection.client import Client, Gathered, Lost
+from logctl.client.connection.dial import AdvertisedUnreachable
+from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.dial import AdvertisedUnreachable
-from logctl.client.link import Address, NotOffered
 from logctl.client.metadata_request import metadata_request as metadata_request
 from logctl.common.errors import (
     AccessDenied,
@@ -338,7 +338,7 @@ class Cluster:
         known = self.brokers
         if not brokers or len(known) < 2:
             return {}
-        from logctl.client.broker_identity import identity_errors
+        from logctl.client.connection.broker_identity import identity_errors
 
         addresses = {node: broker.address for node, broker in known.items()}
         results = identity_errors(self.client, addresses, brokers, deadline)

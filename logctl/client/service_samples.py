@@ -11,11 +11,11 @@ from collections.abc import Iterator, Mapping
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from logctl.client.aborted import batches_read
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.consuming.aborted import batches_read
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
+from logctl.client.consuming.read_errors import may_pass, partition_text, read_refusal
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
-from logctl.client.read_errors import may_pass, partition_text, read_refusal
 from logctl.client.routing import Cluster, refusal
 from logctl.client.service_records import customary_format
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed

@@ -20,15 +20,15 @@ from typing import Final
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.topics import TopicCreation, create_topics
+from logctl.client.consuming.read_errors import LogTruncated, TopicCreatedAgain
+from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import Range, list_offsets, ranges
-from logctl.client.producer import ProduceOptions, Producer
-from logctl.client.read_errors import LogTruncated, TopicCreatedAgain
+from logctl.client.producing.producer import ProduceOptions, Producer
+from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster, refusal
-from logctl.client.span_reader import Portion, SpanReader, fetch_options
-from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
-from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.errors import WireError

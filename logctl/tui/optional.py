@@ -22,7 +22,7 @@ def optional_source(name: str, api: str, interval_s: float, read: str) -> Polled
 
     def read_or_say(session: Session, visible: Sequence[str]) -> ReadItems:
         from logctl.client.capabilities import CAPABILITIES
-        from logctl.client.link import NotOffered
+        from logctl.client.connection.link import NotOffered
 
         try:
             return read_rows(session, read)

@@ -1,6 +1,7 @@
 """The client's side of a connection to a broker, without the socket: requests to bytes, and bytes to responses.
 
-The administration suite (`client/link.py`) and the connections between nodes (`engine/network/peers.py`) use it.
+The administration suite (`client/connection/link.py`) and the connections between nodes (`engine/network/peers.py`) use
+it.
 
 Theory of operation
 -------------------

@@ -29,7 +29,7 @@ from support.clusters.registry_process import RegistryProcess  # noqa: E402
 from support.ports import free_port  # noqa: E402
 from table import spread, verdict  # noqa: E402
 
-from logctl.client.connections import Client, parse_addresses  # noqa: E402
+from logctl.client.connection.client import Client, parse_addresses  # noqa: E402
 from logctl.client.deadline import Deadline  # noqa: E402
 from logctl.client.routing import Cluster  # noqa: E402
 from logctl.client.topic_table import TableWriter, create_table  # noqa: E402

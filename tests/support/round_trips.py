@@ -14,9 +14,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from unittest import mock
 
-from logctl.client import connections
+from logctl.client.connection import client as connections
+from logctl.client.connection.link import Link, State
 from logctl.client.deadline import Deadline
-from logctl.client.link import Link, State
 from logctl.wire.api import API
 
 _TIMEOUT_S = 60

@@ -29,9 +29,9 @@ from logctl.client.admin.acls import (
     range_support,
 )
 from logctl.client.capabilities import need
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import VENDOR_HINT, Trait, description_of
-from logctl.client.link import NotOffered
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError

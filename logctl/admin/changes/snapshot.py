@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import Trait, description_of
-from logctl.client.link import NotOffered
 from logctl.client.names import is_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, PartitionReassignment, refusal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable

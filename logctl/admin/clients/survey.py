@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection, describe_groups
 from logctl.client.admin.clients import ClientFilter, reported_clients
+from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError

@@ -41,8 +41,8 @@ from logctl.admin.wording import counted
 from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.storage import compact_partitions, describe_compaction
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in

@@ -23,7 +23,7 @@ class MarkerWriter:
     """Writes one transaction marker to partitions. Creating a writer raises if the user cannot use transactions."""
 
     def __init__(self, cluster: Cluster, deadline: Deadline) -> None:
-        from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
+        from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 
         # Only the first transaction protocol, the default here, adds partitions without writing records to them.
         self._requests = TransactionRequests(cluster, f"{TRANSACTIONAL_PREFIX}{uuid.uuid4().hex[:12]}")

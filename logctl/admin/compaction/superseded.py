@@ -105,7 +105,7 @@ def _key_hashes(
     cluster: Cluster, spans: Mapping[TopicPartition, Range], deadline: Deadline
 ) -> Iterator[tuple[TopicPartition, list[int | None], bool]]:
     """Yield the hashed keys of committed records until the deadline, and whether they end their partition's range."""
-    from logctl.client.span_reader import Portion, SpanReader, fetch_options
+    from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 
     def stop_at_deadline() -> None:
         if deadline.expired:

@@ -32,7 +32,7 @@ from logctl.client.admin.configs import (
     Entity,
     alter_configs,
 )
-from logctl.client.connections import Lost
+from logctl.client.connection.client import Lost
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.routing import Cluster

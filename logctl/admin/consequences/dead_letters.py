@@ -29,8 +29,8 @@ from logctl.admin.wording import listed
 from logctl.client.admin.configs import existing, group_values
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import fetch_share_starts
+from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import Coordinators
-from logctl.client.link import NotOffered
 from logctl.common.errors import AccessDenied, LogctlError
 
 DEAD_LETTERS_DROPPED: Final = "dead-letters-dropped"

@@ -22,9 +22,9 @@ from logctl.admin.usage.topic_readers import TopicReader
 from logctl.admin.usage.topic_writers import recent_writes
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import edges
-from logctl.client.auto_created import creates_topics
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
+from logctl.client.producing.auto_created import creates_topics
 from logctl.common.errors import LogctlError
 
 _TOPICS_SHOWN: Final = 20

@@ -32,8 +32,8 @@ from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, leaders_of
 from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster

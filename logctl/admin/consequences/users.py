@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import Quota, list_quotas, subject_arguments, subject_from
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.tokens import list_tokens
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.common.errors import LogctlError
 
 _USERS_SHOWN: Final = 10

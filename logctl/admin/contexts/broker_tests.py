@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from logctl.admin.contexts.context_listing import TestedBroker
 from logctl.client.admin.cluster import probe_brokers
-from logctl.client.cluster_identity import OtherCluster
+from logctl.client.connection.cluster_identity import OtherCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable

@@ -105,7 +105,7 @@ def made(
 ) -> Context:
     """A context of what an operator typed; `pairs` are of the form name=value. Raises UsageError."""
     from logctl.admin.contexts.properties import anchored, from_file, from_flags
-    from logctl.client.connections import parse_addresses
+    from logctl.client.connection.client import parse_addresses
 
     for field, value in (("guard", guard), ("colour", colour)):
         if value is not None and value not in _KNOWN[field]:

@@ -8,8 +8,8 @@ from typing import Final
 
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of
-from logctl.client.connections import parse_addresses
-from logctl.client.link import Address
+from logctl.client.connection.client import parse_addresses
+from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
 
 _CLIENT_PORT: Final = 9092

@@ -51,7 +51,7 @@ def _settings(given: list[Given]) -> RecordSettings:
 
 def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
     """Return the partitioner that was given last, or the default. Raises UsageError."""
-    from logctl.client.partitioner import DEFAULT_PARTITIONER, partitioner_named
+    from logctl.client.producing.partitioner import DEFAULT_PARTITIONER, partitioner_named
 
     names = [given.value for given in _given(target, connection_settings) if given.name == "partitioner"]
     return partitioner_named(expanded(names[-1], "partitioner")) if names else DEFAULT_PARTITIONER

@@ -16,9 +16,9 @@ from logctl.admin.contexts.target import (
     refuse_to_ask,
     resolve_connection,
 )
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
 from logctl.client.routing import Cluster
 from logctl.common.files.input_clock import clock_s
 

@@ -22,9 +22,9 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn, Protocol
 
-from logctl.client.cluster_identity import ExpectedCluster
-from logctl.client.connections import Client, parse_addresses, refuse_credentials
-from logctl.client.link import Address
+from logctl.client.connection.client import Client, parse_addresses, refuse_credentials
+from logctl.client.connection.cluster_identity import ExpectedCluster
+from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:

@@ -21,10 +21,10 @@ from logctl.admin.groups.lag.measure import positions_of
 from logctl.admin.groups.operations import is_live, live_group
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
-from logctl.client.consumer import Consumer
+from logctl.client.consuming.consumer import Consumer
+from logctl.client.consuming.group_member import ConsumerMembership, GroupMember
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed

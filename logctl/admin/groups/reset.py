@@ -256,7 +256,7 @@ def prepare(
     held = ranges(cluster, there, False, deadline) if there else {}
     times: dict[TopicPartition, int] = {}
     if target.to is ResetTo.TIME and there:
-        from logctl.client.time_search import offsets_at_time
+        from logctl.client.consuming.time_search import offsets_at_time
 
         times = offsets_at_time(cluster, there, target.value, deadline)
     meant = None if scope.topics is None else places

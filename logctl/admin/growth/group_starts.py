@@ -38,7 +38,7 @@ from logctl.client.admin.groups import group_operations
 from logctl.client.admin.offsets import alter_offsets
 from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
+from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed
 from logctl.security.acl import AclOperation
 

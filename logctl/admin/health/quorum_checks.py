@@ -16,7 +16,7 @@ from logctl.admin.health.findings import (
 from logctl.admin.nodes.cluster_view import ClusterView, unanswered
 from logctl.admin.wording import counted
 from logctl.client.admin.quorum import Quorum, QuorumReplica
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.client.routing import NeedsKRaft
 
 

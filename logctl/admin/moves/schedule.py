@@ -30,8 +30,8 @@ from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.connection.link import NotOffered
 from logctl.client.description import VENDOR_HINT
-from logctl.client.link import NotOffered
 from logctl.client.positions import by_topic
 from logctl.common.errors import StalePlan
 

@@ -64,8 +64,8 @@ from logctl.client.admin.log_dirs import BrokerLogDir, log_dirs_by_broker
 from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
+from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address, NotOffered
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, PartitionReassignment
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable

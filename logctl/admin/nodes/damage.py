@@ -10,8 +10,8 @@ from logctl.admin.nodes.leaderless import LeaderlessPartition, leaderless_partit
 from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.admin.storage import describe_damage
+from logctl.client.connection.link import Address, NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, refusal
 from logctl.tier.names import METADATA_TOPIC
 

@@ -48,8 +48,8 @@ from logctl.admin.topics.hidden import hidden_text, hidden_topics
 from logctl.admin.wording import counted
 from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.common.node_description import LocalNode

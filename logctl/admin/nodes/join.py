@@ -13,8 +13,8 @@ from logctl.admin.nodes.features import level_text, list_features
 from logctl.admin.nodes.voters import ALIVE_MS, parse_listener
 from logctl.client.admin.cluster import fenced_brokers, probe_brokers
 from logctl.client.admin.quorum import describe_quorum
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 

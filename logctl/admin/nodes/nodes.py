@@ -19,9 +19,9 @@ from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.quorum import QuorumReplica
 from logctl.client.capabilities import ask_each
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import LogctlError
 

@@ -29,8 +29,8 @@ from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.cluster import broker_metadata, probe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum
+from logctl.client.connection.link import Address, Link, NotOffered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import Address, Link, NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
 

@@ -26,9 +26,9 @@ from typing import Final
 from logctl.admin.changes.journal import written_by
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.groups.groups import PLAYBOOK_LOCK_GROUP
+from logctl.client.consuming.group_member import ClassicMembership, GroupMember, GroupOccupied, first_member
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.group_member import ClassicMembership, GroupMember, GroupOccupied, first_member
 from logctl.common.errors import Declined, LogctlError
 from logctl.wire import errors
 

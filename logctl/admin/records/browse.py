@@ -28,12 +28,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import Final, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.span_reader import Notice
+from logctl.client.consuming.time_search import resolve
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind, Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import Notice
-from logctl.client.time_search import resolve
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.wire.records import Record as Record  # the dashboard imports nothing from `wire`
 

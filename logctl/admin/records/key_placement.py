@@ -8,10 +8,10 @@ from typing import Final
 
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import topic_configs
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
-from logctl.client.partitioner import KEY_HASHES, key_hashes
 from logctl.client.positions import Range, TopicPartition, ranges
+from logctl.client.producing.partitioner import KEY_HASHES, key_hashes
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 

@@ -1,7 +1,8 @@
 """First and last offsets of partitions, the offset of the newest record, and the offset at a time: `record offsets`.
 
 Each leader gets four ListOffsets requests, each for all of its partitions, and a record's offset is then checked by
-reading (`client/time_search.py`). A partition without an answer is reported with the reason, beside the others.
+reading (`client/consuming/time_search.py`). A partition without an answer is reported with the reason, beside the
+others.
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ def look_up(
 
     Raises NotOffered for a special time that the cluster does not know.
     """
-    from logctl.client.time_search import newest_records, records_at_time
+    from logctl.client.consuming.time_search import newest_records, records_at_time
 
     asked = list(places)
     timestamp = default_when(cluster, deadline) if when is None else when

@@ -14,12 +14,12 @@ from array import array
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.client.consumer import Consumer, Delivered
-from logctl.client.producer import Producer
+from logctl.client.consuming.consumer import Consumer, Delivered
+from logctl.client.producing.producer import Producer
 from logctl.wire.records import NewRecord
 
 if TYPE_CHECKING:
-    from logctl.client.transactions import TransactionalProducer
+    from logctl.client.producing.transactions import TransactionalProducer
 
 _GROWTH: Final = math.log(1.02)
 _FLOOR_MS: Final = 0.01

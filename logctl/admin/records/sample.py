@@ -20,11 +20,11 @@ from collections.abc import Mapping
 from threading import Lock
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.client.aborted import batches_read
+from logctl.client.consuming.aborted import batches_read
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
+from logctl.client.consuming.read_errors import may_pass, read_refusal
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.positions import TopicPartition
-from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire.errors import WireError

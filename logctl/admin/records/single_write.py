@@ -6,10 +6,10 @@ import time
 from typing import NamedTuple
 
 from logctl.admin.records import key_placement
-from logctl.client.consumer import ConsumeOptions, Consumer
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
-from logctl.client.partitioner import partition_for
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.partitioner import partition_for
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.wire.records import NO_TIMESTAMP, NewRecord, Record

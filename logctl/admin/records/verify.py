@@ -23,7 +23,7 @@ from collections import Counter
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from logctl.client.message_sets import as_batches, codec_of, is_message
+from logctl.client.consuming.message_sets import as_batches, codec_of, is_message
 from logctl.wire.compression import NAMES
 from logctl.wire.errors import WireError
 from logctl.wire.records import (

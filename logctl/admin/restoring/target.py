@@ -10,13 +10,13 @@ from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, obse
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
 from logctl.admin.topics.changes import CreateTopicArguments, create
-from logctl.client.batch_reader import Batches, BatchReader
-from logctl.client.batch_sender import SEQUENCE_MASK
-from logctl.client.consumer import ConsumeOptions
+from logctl.client.consuming.batch_reader import Batches, BatchReader
+from logctl.client.consuming.consumer import ConsumeOptions
+from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import ranges
+from logctl.client.producing.batch_sender import SEQUENCE_MASK
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import PartitionUnreadable
 from logctl.common.errors import Declined, OperationFailed
 from logctl.wire import records
 from logctl.wire.errors import WireError

@@ -11,7 +11,9 @@ from struct import Struct
 from typing import Final
 
 from logctl.admin.restoring.batches import PlainBatch, built_batch
-from logctl.client.batch_sender import (
+from logctl.client.consuming.read_errors import partition_text
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.producing.batch_sender import (
     MAX_IN_FLIGHT,
     SEQUENCE_MASK,
     TOO_LARGE,
@@ -21,10 +23,8 @@ from logctl.client.batch_sender import (
     EncodedBatch,
     Lane,
 )
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.lanes import record_bytes
-from logctl.client.producer import new_producer_id
-from logctl.client.read_errors import partition_text
+from logctl.client.producing.lanes import record_bytes
+from logctl.client.producing.producer import new_producer_id
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors, records

@@ -5,8 +5,8 @@ from __future__ import annotations
 from logctl.admin.contexts import contexts
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import address_in, of_context
-from logctl.client.connections import parse_addresses
-from logctl.client.link import Address
+from logctl.client.connection.client import parse_addresses
+from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
 from logctl.common.folders import NoHome
 

@@ -21,8 +21,8 @@ from logctl.admin.users import users
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import OF_A_MOVE, describe_each, existing
 from logctl.client.admin.users import list_users
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError

@@ -17,8 +17,8 @@ from logctl.admin.streams.applications import application_topics
 from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.admin.users.users import refuse_unreadable
 from logctl.client.capabilities import need
+from logctl.client.connection.link import NotOffered
 from logctl.client.description import description_of
-from logctl.client.link import NotOffered
 from logctl.common.errors import UsageError
 
 

@@ -19,7 +19,7 @@ from logctl.admin.state.declared_topic import DeclaredTopic
 from logctl.admin.state.files import Declared
 from logctl.admin.topics.min_isr import planned_min_isr
 from logctl.admin.wording import listed
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 
 
 def has_other_factor(wanted: DeclaredTopic, topic: Topic) -> bool:

@@ -9,11 +9,11 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
 from logctl.admin.tier import store_contents as contents
-from logctl.client.batch_reader import Batches, BatchReader
-from logctl.client.consumer import ConsumeOptions
+from logctl.client.consuming.batch_reader import Batches, BatchReader
+from logctl.client.consuming.consumer import ConsumeOptions
+from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import PartitionUnreadable
 from logctl.tier import objects
 from logctl.tier.other_records import differ
 from logctl.tier.segment import RemotePartition, RemoteSegment

@@ -38,8 +38,8 @@ from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
 from logctl.client.capabilities import need
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.positions import (
     END,
@@ -226,7 +226,7 @@ class TrimAsListed(NamedTuple):
 def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadline) -> Trim:
     """Return the trim that `cut` means in these partitions. Raises OperationFailed, with near names, for a topic or
     partition that does not exist."""
-    from logctl.client.time_search import offsets_at_time, resolve
+    from logctl.client.consuming.time_search import offsets_at_time, resolve
 
     places = _places(cluster, wanted, deadline)
     if cut.kind is PositionKind.OFFSET:

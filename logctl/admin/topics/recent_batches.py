@@ -7,8 +7,8 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.deadline import Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.wire.errors import WireError

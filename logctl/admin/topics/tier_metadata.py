@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from logctl.admin.wording import counted
-from logctl.client.batch_reader import Batches, BatchReader
-from logctl.client.consumer import ConsumeOptions
+from logctl.client.consuming.batch_reader import Batches, BatchReader
+from logctl.client.consuming.consumer import ConsumeOptions
+from logctl.client.consuming.span_reader import PartitionUnreadable
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.client.span_reader import PartitionUnreadable
 from logctl.common.errors import Declined, OperationFailed
 from logctl.tier.catalogue import SegmentCatalogue
 from logctl.tier.events import decode_event, stored_values

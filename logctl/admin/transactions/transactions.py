@@ -284,7 +284,7 @@ def terminate(session: Session, arguments: TerminateArguments, dry: bool) -> dic
 def _terminate(cluster: Cluster, name: str, timeout_ms: int, deadline: Deadline) -> LogctlError | None:
     """None when the coordinator has at least begun to abort. The abort alone is not enough: with transaction.version 2
     the producer could repeat the abort, learn the new epoch from the response, and continue."""
-    from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
+    from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 
     try:
         TransactionRequests(cluster, name).init_producer_id(timeout_ms, NO_IDENTITY, deadline)

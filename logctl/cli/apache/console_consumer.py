@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.masks import Masked
     from logctl.admin.records.text import Writer
-    from logctl.client.consumer import ConsumeOptions, Consumer
+    from logctl.client.consuming.consumer import ConsumeOptions, Consumer
     from logctl.client.positions import Position
 
 PURPOSE = "This tool helps to read data from Kafka topics and outputs it to standard output."
@@ -150,7 +150,7 @@ def limit_of(given: GivenOptions, name: str) -> int | None:
 def _consume(session: Session, given: GivenOptions, writer: Writer | None, counted: list[int]) -> None:
     """`writer` is None for the formatter of an internal topic, which decodes a record before the masks apply."""
     from logctl.cli.record.output import masked
-    from logctl.client.consumer import Consumer, Delivered
+    from logctl.client.consuming.consumer import Consumer, Delivered
 
     topics = topics_to_read(session, given)
     if not topics:
@@ -208,7 +208,7 @@ def topics_to_read(session: Session, given: GivenOptions) -> list[str]:
 
 
 def _consume_options(given: GivenOptions) -> ConsumeOptions:
-    from logctl.client.consumer import ConsumeOptions
+    from logctl.client.consuming.consumer import ConsumeOptions
 
     partition, idle_ms = given.number("partition"), limit_of(given, "timeout-ms")
     return ConsumeOptions(

@@ -14,7 +14,7 @@ from logctl.common.errors import LogctlError, UsageError
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.console import ConsoleReader
-    from logctl.client.producer import ProduceOptions
+    from logctl.client.producing.producer import ProduceOptions
 
 PURPOSE = "This tool helps to read data from standard input and publish it to Kafka."
 OPTIONS = """
@@ -88,7 +88,7 @@ def _reader(given: GivenOptions) -> ConsoleReader:
 
 def produce_options(given: GivenOptions) -> ProduceOptions:
     """Acknowledgements and compression, from options and properties. Raises ScriptFailure."""
-    from logctl.client.producer import ProduceOptions
+    from logctl.client.producing.producer import ProduceOptions
 
     properties = client_properties(given)
     codec = properties.get("compression.type", "none")
@@ -112,7 +112,7 @@ def _produce(session: Session, topic: str, options: ProduceOptions, reader: Cons
     from logctl.admin.contexts.record_settings import partitioner_of
     from logctl.cli.record import input as intake
     from logctl.cli.shell.confirm import check_allowed
-    from logctl.client.producer import Producer
+    from logctl.client.producing.producer import Producer
 
     check_allowed(session, "record.produce", f"write records to topic {topic}", topic=topic)
     options = options._replace(partitioner=partitioner_of(session.target, session.connection_settings))

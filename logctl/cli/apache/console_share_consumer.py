@@ -13,7 +13,7 @@ from logctl.common.errors import OperationFailed
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.text import Writer
-    from logctl.client.share_consumer import LockedRecord
+    from logctl.client.consuming.share_consumer import LockedRecord
 
 PURPOSE = "This tool helps to read data from Kafka topics using share groups and outputs it to standard output."
 OPTIONS = """
@@ -67,7 +67,7 @@ def _consume(session: Session, given: GivenOptions, group: str, writer: Writer) 
     from logctl.admin.records.text import CountedRecord
     from logctl.cli.record.output import masked
     from logctl.cli.record.share_reading import ShareChoice, ShareReading
-    from logctl.client.consumer import ConsumeOptions
+    from logctl.client.consuming.consumer import ConsumeOptions
 
     at_most, idle_ms = (console_consumer.limit_of(given, name) for name in ("max-messages", "timeout-ms"))
     options = ConsumeOptions(stop=None, at_most=at_most, idle_s=None if idle_ms is None else idle_ms / 1000)

@@ -45,7 +45,7 @@ def run(given: GivenOptions) -> int:
         print("Warning: --messages is deprecated. Use --num-records instead.")
     with connected(given) as session:
         from logctl.admin.records.perf import consume_load
-        from logctl.client.consumer import ConsumeOptions, Consumer
+        from logctl.client.consuming.consumer import ConsumeOptions, Consumer
 
         idle_s = (given.number("timeout") or 10_000) / 1000
         options = ConsumeOptions(stop=None, at_most=given.number("num-records"), idle_s=idle_s)

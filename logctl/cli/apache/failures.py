@@ -40,7 +40,7 @@ def java_class(error: LogctlError) -> str:
         return f"{_PACKAGE}{words.title().replace('_', '')}Exception"
     if isinstance(error, Unreachable | DeadlineExceeded):
         return f"{_PACKAGE}TimeoutException"
-    from logctl.client.link import NotOffered
+    from logctl.client.connection.link import NotOffered
 
     lacking = isinstance(error, NotOffered)
     return f"{_PACKAGE}UnsupportedVersionException" if lacking else "java.lang.IllegalArgumentException"

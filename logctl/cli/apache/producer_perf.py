@@ -15,7 +15,7 @@ from logctl.client.deadline import now_ms
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.perf import Load, PerfResult
-    from logctl.client.producer import ProduceOptions
+    from logctl.client.producing.producer import ProduceOptions
 
 PURPOSE = "This tool is used to verify the producer performance."
 OPTIONS = """
@@ -100,8 +100,8 @@ def _measure(
 ) -> PerfResult:
     from logctl.admin.records.perf import TransactionCycle, produce_load
     from logctl.cli.shell.confirm import check_allowed
-    from logctl.client.producer import Producer
-    from logctl.client.transactions import TransactionalProducer
+    from logctl.client.producing.producer import Producer
+    from logctl.client.producing.transactions import TransactionalProducer
 
     topic, show = given.text("topic") or "", _Progress(given.number("reporting-interval") or 5000).show
     check_allowed(session, "record.perf", f"write records to topic {topic}", topic=topic)
@@ -152,7 +152,7 @@ def _with_properties(given: GivenOptions) -> GivenOptions:
 
 def _options(given: GivenOptions) -> ProduceOptions:
     """Raises ScriptFailure."""
-    from logctl.client.producer import BATCH_BYTES
+    from logctl.client.producing.producer import BATCH_BYTES
 
     size = client_properties(given).get("batch.size", str(BATCH_BYTES))
     if not size.isdecimal():

@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.admin.contexts.contexts import Context, load
 from logctl.admin.remote.events import RemoteEvent, RemoteFailed, RemoteOutput
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes

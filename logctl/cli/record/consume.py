@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from logctl.admin.records.filters import Keep
     from logctl.admin.records.text import Forms
     from logctl.cli.record.output import Printed
-    from logctl.client.consumer import ConsumeOptions
+    from logctl.client.consuming.consumer import ConsumeOptions
 
 
 class RecordForm(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -371,7 +371,7 @@ def _options(
     idle: str | None,
 ) -> ConsumeOptions:
     from logctl.cli.record.output import masked
-    from logctl.client.consumer import ConsumeOptions
+    from logctl.client.consuming.consumer import ConsumeOptions
     from logctl.client.positions import END, PositionKind, parse_position
 
     if at_most is not None and at_most < 0:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.browse import Record
     from logctl.cli.record.schema_options import SchemaReading
-    from logctl.client.consumer import ConsumeOptions, Delivered
+    from logctl.client.consuming.consumer import ConsumeOptions, Delivered
 
 
 class _MaskedAmbiguity(Undecodable):

@@ -18,9 +18,9 @@ from logctl.admin.records.text import LineRun
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
-from logctl.client.lanes import record_bytes
 from logctl.client.positions import Range, TopicPartition
-from logctl.client.producer import Producer
+from logctl.client.producing.lanes import record_bytes
+from logctl.client.producing.producer import Producer
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire.records import NewRecord

@@ -14,9 +14,9 @@ from logctl.admin.records.text import BatchWriter, Forms
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
-from logctl.client.aborted import AbortWatch
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.client.span_reader import Notice
+from logctl.client.consuming.aborted import AbortWatch
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.span_reader import Notice
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.perf import Load, PerfResult
     from logctl.cli.record.input import Interrupts
-    from logctl.client.producer import ProduceOptions, Producer
+    from logctl.client.producing.producer import ProduceOptions, Producer
 
 DEFAULT_RECORDS = 100_000
 
@@ -145,7 +145,7 @@ def perf_command(
     """
     from logctl.admin.records.perf import Load
     from logctl.cli.record.input import Interrupts
-    from logctl.client.producer import ProduceOptions
+    from logctl.client.producing.producer import ProduceOptions
 
     _check(mode, topic, (records, size, rate, batch_size, partitions))
     duration_s = None if duration is None else parse_duration_s(duration)
@@ -240,7 +240,7 @@ class _Run(NamedTuple):
 
     def produce(self, options: ProduceOptions) -> MeasuredPhase:
         from logctl.admin.records.perf import produce_load
-        from logctl.client.producer import Producer
+        from logctl.client.producing.producer import Producer
 
         def make(done: Callable[[list[int]], None]) -> Producer:
             producer = Producer(self.session.cluster, self.topic, options, lambda: int(time.time() * 1000), done)
@@ -255,7 +255,7 @@ class _Run(NamedTuple):
 
     def consume(self, count: int | None) -> MeasuredPhase:
         from logctl.admin.records.perf import consume_load
-        from logctl.client.consumer import ConsumeOptions, Consumer
+        from logctl.client.consuming.consumer import ConsumeOptions, Consumer
 
         consumer = Consumer(
             self.session.cluster, [self.topic], ConsumeOptions(at_most=count, timeout_s=self.session.timeout_s)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.text import LineFormat, Parsed
     from logctl.cli.record.producing import Source
-    from logctl.client.producer import ProduceOptions
+    from logctl.client.producing.producer import ProduceOptions
     from logctl.wire.records import NewRecord
 
 KeySeparator = Annotated[
@@ -198,7 +198,7 @@ def _topic_and_files(first: str | None, named: str | None, files: list[str]) -> 
 def _partitioner(session: Session, name: str | None, partition: int | None) -> str:
     """Raises UsageError."""
     from logctl.admin.contexts.record_settings import partitioner_of
-    from logctl.client.partitioner import partitioner_named
+    from logctl.client.producing.partitioner import partitioner_named
 
     if partition is not None and name is not None:
         raise UsageError("--partition cannot be combined with --partitioner")
@@ -309,7 +309,7 @@ def _source(
 def _options(
     session: Session, acks: Acks, compression: Compression, idempotent: bool, partitioner: str
 ) -> ProduceOptions:
-    from logctl.client.producer import ProduceOptions
+    from logctl.client.producing.producer import ProduceOptions
 
     return ProduceOptions(
         acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line", partitioner=partitioner

@@ -21,7 +21,7 @@ from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.throttling import announcer
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions, Producer, Tally
+from logctl.client.producing.producer import ProduceOptions, Producer, Tally
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.files.text import STDIN, source_name

@@ -29,12 +29,12 @@ from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.streams import OutputLost, ReaderGone
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.offsets import StartOffset, fetch_start_offsets
-from logctl.client.consumer import ConsumeOptions, Delivered
+from logctl.client.consuming.consumer import ConsumeOptions, Delivered
+from logctl.client.consuming.read_errors import partition_text
+from logctl.client.consuming.share_consumer import FailedAcknowledgement, LockedRecord, ShareConsumer
+from logctl.client.consuming.share_session import ShareOutcome
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
-from logctl.client.read_errors import partition_text
-from logctl.client.share_consumer import FailedAcknowledgement, LockedRecord, ShareConsumer
-from logctl.client.share_session import ShareOutcome
 from logctl.common.errors import (
     AccessDenied,
     DeadlineExceeded,

@@ -13,15 +13,15 @@ from logctl.cli.shell import output
 from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.client.admin.configs import Entity, describe_each
-from logctl.client.producer import ProduceOptions, Producer, Tally
-from logctl.client.transaction_errors import (
+from logctl.client.producing.producer import ProduceOptions, Producer, Tally
+from logctl.client.producing.transaction_errors import (
     CommitUnknown,
     InvalidTransactionTimeout,
     ProducerFenced,
     TransactionAbortable,
     TransactionTimedOut,
 )
-from logctl.client.transactions import TransactionalProducer, TransactionPhase
+from logctl.client.producing.transactions import TransactionalProducer, TransactionPhase
 from logctl.common.errors import DeadlineExceeded, LogctlError
 
 DEFAULT_TIMEOUT_MS: Final = 900_000

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.sent import SentResult
     from logctl.admin.records.verify import PartitionCheck
-    from logctl.client.batch_reader import BatchReader
-    from logctl.client.consumer import ConsumeOptions
+    from logctl.client.consuming.batch_reader import BatchReader
+    from logctl.client.consuming.consumer import ConsumeOptions
     from logctl.client.positions import TopicPartition
 
 
@@ -138,8 +138,8 @@ def verify_command(
     Example:
       logctl record verify orders --from -100000
     """
-    from logctl.client.batch_reader import BatchReader
-    from logctl.client.consumer import ConsumeOptions
+    from logctl.client.consuming.batch_reader import BatchReader
+    from logctl.client.consuming.consumer import ConsumeOptions
     from logctl.client.positions import END, parse_position
 
     chosen = tuple(dict.fromkeys(partitions)) if partitions else None
@@ -162,8 +162,8 @@ def verify_command(
 def _verify(session: Session, reader: BatchReader) -> dict[TopicPartition, PartitionCheck]:
     """Read everything, and keep an account of each partition."""
     from logctl.admin.records.verify import PartitionCheck
-    from logctl.client.batch_reader import Batches
-    from logctl.client.span_reader import PartitionUnreadable, PositionMoved
+    from logctl.client.consuming.batch_reader import Batches
+    from logctl.client.consuming.span_reader import PartitionUnreadable, PositionMoved
 
     places = reader.starts()
     compacted = _compacted(session, sorted({topic for topic, _ in places}))
@@ -216,7 +216,7 @@ def _check_file(name: str) -> str:
 def _compare(session: Session, topics: list[str], options: ConsumeOptions, name: str) -> SentResult:
     """The values of a file beside the committed records of the topics."""
     from logctl.admin.records.sent import SentCheck
-    from logctl.client.consumer import Consumer, Delivered
+    from logctl.client.consuming.consumer import Consumer, Delivered
 
     comparison = SentCheck()
     for number, line in enumerate(_lines(name), 1):

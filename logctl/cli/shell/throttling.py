@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from logctl.admin.listings.units import duration_text
 from logctl.cli.shell import output
-from logctl.client.link import Address
+from logctl.client.connection.link import Address
 
 
 def announcer(

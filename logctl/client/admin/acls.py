@@ -10,9 +10,9 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.capabilities import ask_each
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import VENDOR_HINT, Trait, description_of
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire.access_control import ANY, AccessControlEntry, AclOperation

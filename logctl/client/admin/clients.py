@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
 

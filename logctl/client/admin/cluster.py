@@ -6,10 +6,10 @@ from collections.abc import Iterable, KeysView, Mapping
 from typing import TYPE_CHECKING, Final
 
 from logctl.client.capabilities import need
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
+from logctl.client.connection.link import Address, NotOffered
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, metadata_from, metadata_request, refusal, refusal_in
 from logctl.client.validation import may_validate
 from logctl.common.errors import LogctlError

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import Trait
-from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.read_requests import settings_request
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in

@@ -13,8 +13,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.client.connection.link import Address
 from logctl.client.coordinators import GroupResult
-from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker
 from logctl.wire import errors
 from logctl.wire.primitives import MalformedMessage

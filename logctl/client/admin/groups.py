@@ -19,7 +19,7 @@ from logctl.client.admin.group_kinds import (
     describe_classic_request,
 )
 from logctl.client.capabilities import versions_request
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
 from logctl.client.coordinators import CoordinatorAnswers, Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
 from logctl.client.reading import all_together

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
-from logctl.client.connections import Gathered
+from logctl.client.connection.client import Gathered
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import Trait
-from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.reading import together
 from logctl.client.routing import Cluster, refusal

@@ -20,10 +20,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.client.connection.link import Address
+from logctl.client.consuming.read_errors import may_pass, read_refusal
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import Address
 from logctl.client.positions import TopicPartition, by_topic, offsets_request
-from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.read_requests import entries_request
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError

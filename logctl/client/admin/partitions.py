@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.client.admin.refusals import classified_refusal
 from logctl.client.capabilities import need
-from logctl.client.connections import Gathered, Lost
+from logctl.client.connection.client import Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.description import Trait
 from logctl.client.positions import TopicPartition, by_topic

@@ -6,9 +6,9 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.client.admin.cluster import cluster_operations
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import VENDOR_HINT, Support, Trait, description_of
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.wire.access_control import AclOperation

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Generic, NamedTuple
 
-from logctl.client.connections import AnswerT, Gathered
+from logctl.client.connection.client import AnswerT, Gathered
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, damage_request, refusal_in
 from logctl.common.errors import LogctlError

@@ -11,14 +11,14 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.operations import positions
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.group_member import ConsumerMembership, GroupMember
+from logctl.client.consuming.share_consumer import ShareConsumer
+from logctl.client.consuming.share_session import ShareOutcome
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.client.share_consumer import ShareConsumer
-from logctl.client.share_session import ShareOutcome
 from logctl.common.errors import LogctlError
 from logctl.sandbox.demo.records import POISON_HEADER
 

@@ -30,8 +30,8 @@ from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.nodes.cluster_view import look, partition_counts
 from logctl.admin.runner import Confirmation, Origin, plan_change, run_health_checks
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions, Producer
-from logctl.client.transactions import TransactionalProducer
+from logctl.client.producing.producer import ProduceOptions, Producer
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.sandbox.demo.consumer import DemoConsumer, DemoGroup, work_off
 from logctl.sandbox.demo.records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment

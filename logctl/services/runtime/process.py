@@ -23,8 +23,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.client.cluster_identity import ExpectedCluster
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
+from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.detached import Announcer

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from logctl.admin.nodes.cluster_view import ClusterView
     from logctl.admin.topics.byte_rates import ByteRates
     from logctl.admin.topics.topics import FoundTopics
-    from logctl.client.link import Address
+    from logctl.client.connection.link import Address
 
 Kept = TypeVar("Kept")
 _CHANGES_KEPT: Final = 200

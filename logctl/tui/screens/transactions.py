@@ -31,7 +31,7 @@ def _transactions(session: Session, visible: Sequence[str]) -> ReadItems:
     """All transactional ids, with details of those in the window and of those with an open transaction. Only ids that
     exist are asked about: to look for the coordinator of another one creates the topic of transactions."""
     from logctl.client.admin.transactions import OPEN_STATES
-    from logctl.client.link import NotOffered
+    from logctl.client.connection.link import NotOffered
 
     try:
         found = read_rows(session, "txn list")

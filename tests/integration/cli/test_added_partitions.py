@@ -12,7 +12,7 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.waiting import wait_until
 
-from logctl.client.partitioner import partition_for
+from logctl.client.producing.partitioner import partition_for
 
 READERS = {
     "plain": "record consume t* --follow --from end",

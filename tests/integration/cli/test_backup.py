@@ -17,10 +17,10 @@ from support.fixtures.cli import lines, run_in_process
 
 from logctl import api
 from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.span_reader import SpanReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import SpanReader
 from logctl.services.backup.model.points import new_point_id
 from logctl.services.backup.model.selection import existing_topics, overdue_topics
 from logctl.services.backup.model.store import BackupStore

@@ -73,7 +73,9 @@ def test_completion_needs_neither_typer_nor_a_network_when_names_are_young(boots
         "print(*sys.modules, file=sys.stderr)\n"
     )
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, timeout=60)
-    assert not {"typer", "click", "socket", "logctl.client.connections", "yaml", "asyncio"} & set(done.stderr.split())
+    assert not {"typer", "click", "socket", "logctl.client.connection.client", "yaml", "asyncio"} & set(
+        done.stderr.split()
+    )
 
 
 # -- real shells -------------------------------------------------------------------------------------------------------

@@ -58,4 +58,4 @@ def test_a_module_is_loaded_for_the_command_that_was_asked_for_and_no_other() ->
     code = "import sys, logctl.cli.main as m; m.build(['topic', 'list']); print(*sorted(sys.modules))"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert "logctl.admin.catalogue.topic" in loaded
-    assert not {"logctl.cli.record.record", "logctl.cli.local.up", "logctl.client.connections"} & set(loaded)
+    assert not {"logctl.cli.record.record", "logctl.cli.local.up", "logctl.client.connection.client"} & set(loaded)

@@ -7,7 +7,7 @@ import json
 from logctl.admin.moves.leftovers import OpenClaim
 from logctl.admin.moves.owned_throttles import ThrottleClaim
 from logctl.admin.state import replication
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.wire.api import BY_NAME
 
 

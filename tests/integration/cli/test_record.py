@@ -193,7 +193,7 @@ def test_a_group_is_read_for_where_the_newer_protocol_is_missing(
     logctl: Logctl, topic: str, bootstrap: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As on Apache Kafka before 4.0: offsets are committed from outside, and a group with members is left alone."""
-    monkeypatch.setattr("logctl.client.group_member.newest", lambda *_: -1)
+    monkeypatch.setattr("logctl.client.consuming.group_member.newest", lambda *_: -1)
     logctl("record", "produce", topic, stdin="one\ntwo\nthree\n")
     read = "record", "consume", topic, "--group", topic
     assert logctl(*read, "-n", "1").out == "one\n"

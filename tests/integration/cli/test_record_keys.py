@@ -13,7 +13,7 @@ from support.command_runner import run_command
 from support.fixtures.cli import Logctl, lines, make_topic
 
 from logctl.admin.records.single_write import place_record
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.records import Record

@@ -10,7 +10,7 @@ from support.command_runner import run_command
 from support.round_trips import counted_round_trips
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 

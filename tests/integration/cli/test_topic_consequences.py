@@ -13,7 +13,7 @@ from logctl.admin.changes import executor
 from logctl.admin.topics import delete_records, trim_policy
 from logctl.admin.usage import topic_readers
 from logctl.client.admin import offsets
-from logctl.client.partitioner import murmur2
+from logctl.client.producing.partitioner import murmur2
 from logctl.common.errors import Unreachable
 from logctl.wire import connection
 from logctl.wire.messages.offset_fetch import OffsetFetchResponse

@@ -12,10 +12,16 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from support.clusters.node import running_node
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.group_member import (
+    ClassicMembership,
+    ConsumerMembership,
+    GroupMember,
+    GroupOccupied,
+    first_member,
+)
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ClassicMembership, ConsumerMembership, GroupMember, GroupOccupied, first_member
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest

@@ -3,7 +3,7 @@
 import pytest
 from support.clusters.node import running_node
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded
 from logctl.wire.messages.metadata import MetadataRequest

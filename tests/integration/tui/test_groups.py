@@ -11,7 +11,7 @@ from support.dashboard import dashboard
 from support.fakes.scripted import ScriptedCluster
 from support.sessions import session_of
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.tui.screens.groups import GROUPS

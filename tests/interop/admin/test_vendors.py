@@ -18,7 +18,7 @@ from support.waiting import wait_until
 
 from logctl.admin.changes import executor
 from logctl.admin.moves import facts
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.wire import errors
 from logctl.wire.messages.delete_acls import DeleteAclsResponse
 from logctl.wire.messages.describe_acls import DescribeAclsResponse

@@ -22,7 +22,7 @@ from support.generators.record_scripts import CLASSES
 from support.generators.script_effects import Acls, Configs, Offsets, Placement, Scene, Storage
 from support.generators.script_lines import USES, generate
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.routing import Cluster
 
 pytestmark = pytest.mark.xdist_group("generated-lines")

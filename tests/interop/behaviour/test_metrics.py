@@ -15,10 +15,10 @@ from support.command_runner import CommandResult
 from support.waiting import wait_until
 
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
-from logctl.client.producer import ProduceOptions
-from logctl.client.producer import Producer as OwnProducer
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.producer import Producer as OwnProducer
 from logctl.client.routing import Cluster
 from logctl.common.metrics.exposition import render
 from logctl.services.exporter.model.scope import ExportScope, name_filter, parts_without

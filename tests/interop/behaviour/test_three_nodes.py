@@ -20,7 +20,7 @@ from support.clusters.engine_matrix import MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 

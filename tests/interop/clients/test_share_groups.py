@@ -25,11 +25,11 @@ from support.fixtures.cli import run_in_process
 from support.waiting import settles, wait_until
 
 from logctl.client.admin.offsets import fetch_start_offsets
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.share_session import ShareOutcome
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.client.share_session import ShareOutcome
 from logctl.local import local_nodes
 
 pytestmark = [pytest.mark.xdist_group("clients-java"), pytest.mark.timeout(400)]

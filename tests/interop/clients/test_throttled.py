@@ -10,7 +10,7 @@ import pytest
 from confluent_kafka import Producer
 from support.clusters.engines import started
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.wire.messages.alter_client_quotas import AlterClientQuotasRequest, AlterClientQuotasRequestEntryData, OpData
 from logctl.wire.stored.client_quota_record import EntityData

@@ -9,7 +9,7 @@ from unittest.mock import patch
 from support.command_runner import run_command
 
 from logctl.admin.changes.journal import Journal
-from logctl.client.link import Link
+from logctl.client.connection.link import Link
 from logctl.wire.api import API
 
 _READS = (

@@ -6,7 +6,7 @@ that is switched off, and the records are sent as an older producer would send t
 
 from __future__ import annotations
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.messages.incremental_alter_configs import (

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

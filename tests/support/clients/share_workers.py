@@ -12,10 +12,10 @@ from support.clients.go import franz_program
 from support.clients.java import Java
 from support.clients.librdkafka import SILENCE
 
-from logctl.client import share_consumer
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming import share_consumer
+from logctl.client.consuming.share_session import ShareOutcome
 from logctl.client.routing import Cluster
-from logctl.client.share_session import ShareOutcome
 
 POLL_MS = 50
 _EXPLICIT = {"share.acknowledgement.mode": "explicit"}

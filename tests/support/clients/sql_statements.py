@@ -16,7 +16,7 @@ from support.command_runner import CommandResult, run_command
 from logctl.admin.catalogue.cluster import HEALTH
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.topic_table import create_table
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions

@@ -24,13 +24,13 @@ from support.clients.aiokafka_client import Aiokafka
 from support.clients.go import sarama_program
 from support.java import JavaProgram, compile_java
 
-from logctl.client.connections import Client, parse_addresses
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.coordinators import GroupMetadata
 from logctl.client.deadline import Deadline
-from logctl.client.producer import ProduceOptions
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster
-from logctl.client.transactions import TransactionalProducer
 from logctl.wire.records import NewRecord
 
 LAST = "last"

@@ -27,7 +27,7 @@ from support.clusters.engines import started
 from support.clusters.local_cluster import several_up, start_again
 from support.clusters.metadata_barrier import MetadataBarrier
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.local import local_nodes

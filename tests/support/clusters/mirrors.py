@@ -27,10 +27,10 @@ from support.command_runner import CommandResult, run_command
 from support.ports import free_port
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.wire.records import NewRecord, Record

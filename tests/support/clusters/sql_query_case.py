@@ -13,9 +13,9 @@ from support.clusters.sql_service import PATIENCE_S, SqlTopics
 from support.generators.sql_oracle import START_MS, OracleEvent
 from support.waiting import wait_until
 
+from logctl.client.consuming.group_member import ClassicMembership, GroupMember
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.common.errors import LogctlError
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES

@@ -17,14 +17,14 @@ from support.command_runner import CommandResult, run_command
 from support.generators.sql_oracle import FIELDS, PARTITIONS, OracleEvent, declarations
 from support.waiting import wait_until
 
-from logctl.client.connections import Client
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.connection.client import Client
+from logctl.client.connection.link import Address
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
 from logctl.client.positions import BEGINNING, END, ranges
-from logctl.client.producer import ProduceOptions
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster
-from logctl.client.transactions import TransactionalProducer
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryStatus

@@ -16,7 +16,7 @@ from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.group_kinds import Member
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 from logctl.client.admin.quorum import Quorum, QuorumReplica
-from logctl.client.link import Address
+from logctl.client.connection.link import Address
 from logctl.client.routing import ClusterBroker
 from logctl.common.node_description import LocalNode
 

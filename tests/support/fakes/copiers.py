@@ -10,10 +10,10 @@ from typing import Any
 
 from support.clusters.mirrors import PATIENCE_S, ClusterPair
 
-from logctl.client.call import Call
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.call import Call
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Unreachable

@@ -13,9 +13,9 @@ from support.fakes.scripted import ScriptedBroker
 from support.generators.certificates import Authority, Identity
 
 from logctl.admin.contexts.properties import Given, assemble
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
 from logctl.common.errors import LogctlError, UsageError
 from logctl.wire.messages.metadata import (
     MetadataRequest,

@@ -9,7 +9,7 @@ from support.fakes.controller import CLUSTER_ID
 from support.ports import free_port
 
 from logctl.client.admin.quorum import Quorum, describe_quorum
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.identifiers import new_uuid

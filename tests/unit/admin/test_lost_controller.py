@@ -17,7 +17,7 @@ from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, delete
 from logctl.admin.users import tokens
 from logctl.client.admin.tokens import set_token_expiry
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import DESTINATION, Cluster, Destination
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan

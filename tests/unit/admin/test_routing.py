@@ -15,7 +15,7 @@ from logctl.admin.changes.executor import execute
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import DESTINATION, Cluster, refusal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, PartialFailure, StalePlan, Unreachable

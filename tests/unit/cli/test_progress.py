@@ -19,7 +19,7 @@ from logctl.cli.shell.change import carry_out
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Account
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, PartialFailure

@@ -8,9 +8,9 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 
 from logctl.client.capabilities import CAPABILITIES, compared, lacking, need, offers
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.wire.api import BY_NAME
 

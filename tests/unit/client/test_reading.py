@@ -9,10 +9,10 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster, response_frame
 from support.round_trips import counted_round_trips
 
-from logctl.client import connections
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection import client as connections
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import State
 from logctl.client.deadline import Deadline
-from logctl.client.link import State
 from logctl.client.reading import connect_ahead, one_reading, together
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Unreachable

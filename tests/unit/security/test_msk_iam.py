@@ -12,7 +12,7 @@ from support.fakes.scripted import ScriptedBroker
 
 from logctl.admin.contexts.properties import parse_properties
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied
 from logctl.wire import errors
@@ -113,7 +113,7 @@ def test_the_file_for_iam_over_oauthbearer_gives_the_token_of_the_signer_of_aws(
 
 
 def test_a_limit_on_new_connections_is_waited_out(monkeypatch):
-    monkeypatch.setattr("logctl.client.link._LOGIN_PAUSE_S", 0.001)
+    monkeypatch.setattr("logctl.client.connection.link._LOGIN_PAUSE_S", 0.001)
     refusal = SaslAuthenticateResponse(errors.SASL_AUTHENTICATION_FAILED, "[4f1c]: Too many connects")
     answers = [SaslAuthenticateResponse(), refusal, refusal]
     properties = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=AWS_MSK_IAM", "aws.region=eu-west-1"]

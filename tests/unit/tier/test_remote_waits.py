@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.client import remote_waits
-from logctl.client.remote_waits import RemoteWaits
+from logctl.client.consuming import remote_waits
+from logctl.client.consuming.remote_waits import RemoteWaits
 
 PARTITION = ("orders", 0)
 

@@ -7,7 +7,7 @@ from support.generators.pictures import replayed
 
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
-from logctl.client.link import Address
+from logctl.client.connection.link import Address
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.menu.entries import ActionMenu

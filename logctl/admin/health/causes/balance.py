@@ -11,7 +11,7 @@ from logctl.admin.health.causes.model import Cause, cause, change_remedy
 from logctl.admin.listings.units import size_text
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.wording import counted
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 
 _MIN_GAP_BYTES: Final = 8 << 20
 _MIN_GAP_LEADERS: Final = 4

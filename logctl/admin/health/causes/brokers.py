@@ -27,8 +27,8 @@ from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.cluster_view import ClusterView, missing, unanswered
 from logctl.admin.nodes.damage import LogDirFault
 from logctl.admin.wording import counted, listed
-from logctl.client.cluster_identity import OtherCluster
-from logctl.client.dial import AdvertisedUnreachable
+from logctl.client.connection.cluster_identity import OtherCluster
+from logctl.client.connection.dial import AdvertisedUnreachable
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.security.route import TunnelDown
 

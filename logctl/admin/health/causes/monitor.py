@@ -27,8 +27,8 @@ from logctl.admin.nodes.local_node import emptied_beside
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.plugins import hooks
 from logctl.admin.topics.segment_size import effective_segment_bytes
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError

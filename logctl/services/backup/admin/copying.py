@@ -10,9 +10,9 @@ from typing import Final
 from logctl.admin.changes.events import Progressed
 from logctl.admin.contexts.session import Session
 from logctl.admin.tier.store_contents import in_parallel
-from logctl.client.fetch_session import FetchOptions
+from logctl.client.consuming.fetch_session import FetchOptions
+from logctl.client.consuming.span_reader import PartitionUnreadable, Portion, PositionMoved, SpanReader
 from logctl.client.positions import TopicPartition
-from logctl.client.span_reader import PartitionUnreadable, Portion, PositionMoved, SpanReader
 from logctl.common.errors import Cancelled
 from logctl.services.backup.admin.source import BackupSource
 from logctl.services.backup.model.points import Extent, SavedPartition

@@ -8,7 +8,7 @@ from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.rules import Filter, Rule, entry_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.model.acl_safeguards import denies_without_acl

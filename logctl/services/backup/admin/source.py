@@ -18,9 +18,9 @@ from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, fetch_offsets
 from logctl.client.admin.repartitions import purged_partitions
 from logctl.client.admin.share_positions import read_share_positions, share_names
+from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff
-from logctl.client.link import NotOffered
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern, matches

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.admin.contexts import contexts
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
 from logctl.common.node_description import LocalNode

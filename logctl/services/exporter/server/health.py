@@ -18,7 +18,7 @@ from logctl.admin.health.findings import HealthThresholds
 from logctl.admin.health.monitor import HealthReport
 from logctl.admin.nodes.cluster_view import unanswered
 from logctl.admin.nodes.reuse import NoReuse, Reuse
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.client.routing import ClusterBroker, leaderless
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.services.exporter.model.scope import HEALTH

@@ -10,11 +10,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from logctl.client.consuming.fetch_session import FetchOptions
+from logctl.client.consuming.span_reader import Portion, PositionMoved, SpanReader
 from logctl.client.deadline import Deadline
-from logctl.client.fetch_session import FetchOptions
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import Portion, PositionMoved, SpanReader
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.wire.errors import WireError
 from logctl.wire.records import iter_records, read_header

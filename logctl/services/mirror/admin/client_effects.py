@@ -22,10 +22,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.records.sample import Span, glance
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import spots_at
+from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.mirror.model.definition import MirrorDefinition

@@ -19,10 +19,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.records.schemas import compile_codec
 from logctl.admin.wording import listed
+from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError
 from logctl.schemas.codecs.id_headers import id_header
 from logctl.schemas.formats import InvalidSchema, MissingLibrary

@@ -30,10 +30,10 @@ from logctl.client.admin.groups import describe_classic
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.producer import ProduceOptions, Producer
+from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import RecordsLost, TableCursor, check_table, create_table
-from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.mirror.model import names
 from logctl.services.mirror.model.control_json import (

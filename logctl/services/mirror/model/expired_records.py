@@ -15,10 +15,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from logctl.client.admin.partition_offsets import spots_at
+from logctl.client.consuming.span_reader import PartitionUnreadable, Portion, SpanReader, WalkedBatch, fetch_options
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import PartitionUnreadable, Portion, SpanReader, WalkedBatch, fetch_options
 from logctl.common.errors import LogctlError
 from logctl.wire.errors import WireError
 from logctl.wire.records import BatchHeader, has_undated_record

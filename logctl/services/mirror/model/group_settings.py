@@ -11,9 +11,9 @@ from typing import Final
 from logctl.client.admin.configs import Entity, describe_each, existing
 from logctl.client.admin.group_states import listed_groups
 from logctl.client.admin.share_positions import read_offsets, share_names
+from logctl.client.connection.link import NotOffered
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.model.control import MirrorControl

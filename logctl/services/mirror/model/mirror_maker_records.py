@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster, refusal
 from logctl.client.service_records import customary_format
 from logctl.client.service_topics import TopicEvidence, recognise_topics

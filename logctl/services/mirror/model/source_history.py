@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from logctl.client.connection.link import Link
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
+from logctl.client.consuming.message_sets import is_message
 from logctl.client.deadline import Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
-from logctl.client.link import Link
-from logctl.client.message_sets import is_message
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.progress import CopyPosition

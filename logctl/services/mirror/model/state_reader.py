@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.client.aborted import batches_read
+from logctl.client.consuming.aborted import batches_read
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.client.batch_sender import EncodedBatch
+from logctl.client.producing.batch_sender import EncodedBatch
 from logctl.services.mirror.model.progress import OffsetRun
 
 SourceRun = tuple[int, int]

@@ -28,10 +28,10 @@ from functools import partial
 from typing import Final
 
 from logctl.client.admin.partition_offsets import edges
-from logctl.client.batch_sender import BatchAppended
-from logctl.client.connections import await_response
+from logctl.client.connection.client import await_response
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.producing.batch_sender import BatchAppended
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.mirror.model.definition import MirroredTopic

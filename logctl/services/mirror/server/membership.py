@@ -20,9 +20,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.client.coordinators import Coordinators, GroupMetadata
-from logctl.client.deadline import Deadline
-from logctl.client.group_member import (
+from logctl.client.consuming.group_member import (
     ClassicMembership,
     ask_coordinator,
     heartbeat_request,
@@ -30,6 +28,8 @@ from logctl.client.group_member import (
     leave_request,
     sync_request,
 )
+from logctl.client.coordinators import Coordinators, GroupMetadata
+from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from logctl.client.admin.partition_offsets import edges
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

@@ -16,9 +16,9 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.client.aborted import batches_read
-from logctl.client.fetch_session import FetchCursor
-from logctl.client.message_sets import codec_of, is_message
+from logctl.client.consuming.aborted import batches_read
+from logctl.client.consuming.fetch_session import FetchCursor
+from logctl.client.consuming.message_sets import codec_of, is_message
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop

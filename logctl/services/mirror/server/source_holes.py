@@ -10,11 +10,11 @@ import time
 from bisect import bisect_left
 from typing import Final, NamedTuple
 
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
+from logctl.client.consuming.read_errors import partition_text, read_refusal
+from logctl.client.consuming.remote_waits import RemoteWaits
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.positions import TopicPartition, list_offsets
-from logctl.client.read_errors import partition_text, read_refusal
-from logctl.client.remote_waits import RemoteWaits
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded
 from logctl.wire import errors

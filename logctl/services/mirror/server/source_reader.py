@@ -1,7 +1,7 @@
 """Reads the committed records of source partitions as batches for the target.
 
-Fetching, sessions and the check for truncation are in client/fetcher.py. The first Fetch after such a check also
-compares the last batch read (`source_cursor.py`).
+Fetching, sessions and the check for truncation are in client/consuming/fetcher.py. The first Fetch after such a check
+also compares the last batch read (`source_cursor.py`).
 
 The responses of all leaders together are limited to a third of `memory_bytes`, because a response, its outgoing batches
 and the next response exist at the same time. A broker exceeds its share for one batch.
@@ -18,9 +18,9 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.admin.repartitions import read_readers
+from logctl.client.consuming.fetch_session import FetchOptions
+from logctl.client.consuming.fetcher import Fetched, PartitionFetcher
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.fetch_session import FetchOptions
-from logctl.client.fetcher import Fetched, PartitionFetcher
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Metadata, leaderless, refusal
 from logctl.common.errors import LogctlError

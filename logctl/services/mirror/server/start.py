@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed, UsageError
 from logctl.services.mirror.model import names

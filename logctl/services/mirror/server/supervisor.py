@@ -14,8 +14,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Final, TypeVar
 
-from logctl.client.cluster_identity import ExpectedCluster
-from logctl.client.connections import keeping_to
+from logctl.client.connection.client import keeping_to
+from logctl.client.connection.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import RecordsLost

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.consuming.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.topic_table import TableWriter
 from logctl.common.errors import DeadlineExceeded
 from logctl.services.mirror.model.names import clock_transactional_id, control_topic

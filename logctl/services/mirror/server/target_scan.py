@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.client.aborted import batches_read
+from logctl.client.consuming.aborted import batches_read
+from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.deadline import Deadline
-from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.wire import errors

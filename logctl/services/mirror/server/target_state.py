@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.client.batch_sender import BatchRefused
-from logctl.client.connections import await_response
+from logctl.client.connection.client import await_response
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
+from logctl.client.producing.batch_sender import BatchRefused
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model.names import offsets_topic, positions_topic

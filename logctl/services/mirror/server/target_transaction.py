@@ -1,6 +1,6 @@
 """The copier's transactional id and its transactions on the target.
 
-The protocols are described in client/transactions.py. Every unknown outcome becomes CopierLost here: the next
+The protocols are described in client/producing/transactions.py. Every unknown outcome becomes CopierLost here: the next
 InitProducerId ends the transaction and fences late requests, and the stored positions then show whether it committed.
 """
 
@@ -12,8 +12,14 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
+from logctl.client.producing.transaction_requests import (
+    NO_IDENTITY,
+    VERSION_2,
+    Identity,
+    TransactionRequests,
+    protocol_of,
+)
 from logctl.client.routing import Cluster
-from logctl.client.transaction_requests import NO_IDENTITY, VERSION_2, Identity, TransactionRequests, protocol_of
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.mirror.server.copier_types import CopierLimits, CopierLost
 from logctl.wire import errors

@@ -1,7 +1,7 @@
 """Sends finished batches to the target's partitions, in the copier's transaction.
 
-Lanes, retries and batches in doubt are explained in client/batch_sender.py. A transaction must not commit with a batch
-in doubt; other batches may be left for the next transaction.
+Lanes, retries and batches in doubt are explained in client/producing/batch_sender.py. A transaction must not commit
+with a batch in doubt; other batches may be left for the next transaction.
 
 The bytes in flight are limited by a window, which starts small, grows with quick responses, and shrinks when a broker
 throttles or is slow. A broker's quota therefore does not keep a transaction open until its timeout.
@@ -12,7 +12,8 @@ from __future__ import annotations
 import time
 from typing import Any, Final
 
-from logctl.client.batch_sender import (
+from logctl.client.deadline import Deadline
+from logctl.client.producing.batch_sender import (
     TOO_LARGE,
     BatchAppended,
     BatchRefused,
@@ -21,7 +22,6 @@ from logctl.client.batch_sender import (
     ProduceFlight,
     SendFailure,
 )
-from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
 from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.copier_types import CopierLimits, CopierLost

@@ -12,7 +12,7 @@ from typing import Final
 from aiohttp import web
 from aiohttp.typedefs import Middleware
 
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import table_end

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.client.producing.transaction_errors import TransactionAbortable
 from logctl.client.topic_table import UnsuitableTopic
-from logctl.client.transaction_errors import TransactionAbortable
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.registry.model.state import RegistryState
 

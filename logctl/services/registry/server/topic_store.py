@@ -25,10 +25,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Final, NamedTuple, TypeVar
 
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
+from logctl.client.consuming.read_errors import UnreadableBatch
 from logctl.client.deadline import Deadline
 from logctl.client.election import ElectionResult, GroupElection
-from logctl.client.read_errors import UnreadableBatch
+from logctl.client.producing.transaction_errors import CommitUnknown, ProducerFenced, TransactionAbortable
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import (
     TIMEOUT_S,
@@ -42,7 +43,6 @@ from logctl.client.topic_table import (
     create_table,
     table_end,
 )
-from logctl.client.transaction_errors import CommitUnknown, ProducerFenced, TransactionAbortable
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.services.registry.model import decisions
 from logctl.services.registry.model.aborted_writes import replace_aborted

@@ -19,7 +19,7 @@ from typing import Final
 import duckdb
 
 from logctl.admin.contexts.session import Session
-from logctl.client.read_errors import OffsetsGone
+from logctl.client.consuming.read_errors import OffsetsGone
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow

@@ -17,13 +17,13 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.records.masks import has_field_rules
 from logctl.admin.records.record_fields import KEY, VALUE
 from logctl.admin.records.schemas import RecordSchemas
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
+from logctl.client.consuming.read_errors import OffsetsGone
+from logctl.client.consuming.time_search import resolve
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges
-from logctl.client.read_errors import OffsetsGone
 from logctl.client.routing import refusal
-from logctl.client.time_search import resolve
 from logctl.common.errors import Cancelled, NotFound, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.file_schemas import FileSchemas, with_prefix

@@ -14,7 +14,7 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import BEGINNING, END, Position, PositionKind
 from logctl.client.routing import Cluster, refusal
@@ -89,8 +89,8 @@ def update_definitions(
     """Write the records that `decide` returns for the current table, all or none. `decide` may be called repeatedly.
 
     Raises CommitUnknown if the records may have been written."""
+    from logctl.client.producing.transaction_errors import ProducerFenced, TransactionAbortable
     from logctl.client.topic_table import check_table, create_table
-    from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
 
     create_table(cluster, DEFINITIONS_TOPIC, deadline, preferred=BROKER_TIME)
     check_table(cluster, DEFINITIONS_TOPIC, None, deadline)

@@ -9,8 +9,8 @@ from urllib.parse import urlsplit
 
 from logctl.admin.contexts.java_properties import java_properties
 from logctl.admin.contexts.session import Session
-from logctl.client.chunk_reader import ChunkReader
-from logctl.client.consumer import ConsumeOptions, Consumer
+from logctl.client.consuming.chunk_reader import ChunkReader
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster

@@ -212,7 +212,7 @@ def _abort_orphaned_transactions(cluster: Cluster, deadline: Deadline) -> None:
 
 def _abort(cluster: Cluster, transactional_ids: list[str], deadline: Deadline) -> None:
     """An open transaction would hold back the readers of the sink until its timeout."""
-    from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
+    from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
     from logctl.services.sql.model.flink.sinks import TRANSACTION_TIMEOUT_MS
 
     for name in transactional_ids:

@@ -20,8 +20,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.records.key_placement import placement_warning
 from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
-from logctl.client.partitioner import DEFAULT_PARTITIONER
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.partitioner import DEFAULT_PARTITIONER
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.admin.definition_plans import PlannedStatement, relation_resource, relation_state
 from logctl.services.sql.admin.definition_rules import find_relation, label

@@ -13,7 +13,7 @@ from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.records.decoding import PayloadDecoder, is_text
 from logctl.admin.records.numbers import number_text
 from logctl.admin.records.record_view import record_view
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.consuming.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.positions import BEGINNING, END
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files import exact_json

@@ -24,7 +24,7 @@ import duckdb
 from logctl.admin.contexts.session import Session
 from logctl.admin.records.masks import MASK
 from logctl.admin.wording import counted
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S

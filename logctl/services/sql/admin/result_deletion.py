@@ -26,8 +26,8 @@ from logctl.admin.topics.trim_policy import (
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.deadline import Backoff, now_ms
 from logctl.client.positions import END
-from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
-from logctl.client.transactions import DEFAULT_TIMEOUT_MS
+from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
+from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS
 from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
 from logctl.services.sql.admin.definition_plans import QUERY
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses

@@ -21,10 +21,10 @@ from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.partitions import delete_records
 from logctl.client.admin.topics import delete_topics
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
+from logctl.client.consuming.read_errors import OffsetsGone, UnreadableBatch
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, ranges
-from logctl.client.read_errors import OffsetsGone, UnreadableBatch
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import create_table
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError

@@ -9,9 +9,9 @@ from logctl.client.admin.offsets import OffsetAndMetadata, stable_offsets
 from logctl.client.coordinators import GroupMetadata
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
-from logctl.client.producer import ProduceOptions
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS, TransactionalProducer
 from logctl.client.routing import Cluster, refusal
-from logctl.client.transactions import DEFAULT_TIMEOUT_MS, TransactionalProducer
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.formats.encoding import topic_partition

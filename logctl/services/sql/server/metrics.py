@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final, get_args
 
 from logctl.client.admin.partition_offsets import edges
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.metrics.exposition import Family

@@ -8,8 +8,8 @@ from typing import Final, NamedTuple
 
 import duckdb
 
-from logctl.client.read_errors import LogTruncated, OffsetsGone, TopicCreatedAgain
-from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
+from logctl.client.consuming.read_errors import LogTruncated, OffsetsGone, TopicCreatedAgain
+from logctl.client.producing.transaction_errors import ProducerFenced, TransactionAbortable
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.duckdb_faults import DuckDbFault

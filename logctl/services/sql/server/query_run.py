@@ -17,11 +17,11 @@ from typing import Any, Final, NamedTuple
 
 import duckdb
 
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, ranges
+from logctl.client.producing.transaction_errors import TransactionAbortable
 from logctl.client.routing import Cluster
-from logctl.client.transaction_errors import TransactionAbortable
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition, ChangelogWriter
 from logctl.services.sql.model.continuous.changelog_entries import StateMismatch, restore_state

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 import duckdb
 import numpy as np
 
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster

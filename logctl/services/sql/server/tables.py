@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from logctl.client.admin.configs import SET, Entity, alter_configs
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TIMEOUT_S, RecordsLost, TableOutdated, TableReader, create_table, table_end
 from logctl.common.errors import LogctlError, OperationFailed

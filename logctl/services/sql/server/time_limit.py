@@ -8,8 +8,8 @@ from typing import Final
 
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.transactions import describe_transactions
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition

@@ -20,7 +20,7 @@ from support.ports import free_port
 from support.sessions import session_of
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 

@@ -6,7 +6,7 @@ from support.clusters.node import running_node
 
 from logctl.admin.remote.executable import build_from
 from logctl.admin.remote.unserved import unserved_uses
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined

@@ -8,7 +8,7 @@ from support.sessions import session_of
 
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.topics import trim_policy
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import StalePlan

@@ -20,7 +20,7 @@ from logctl.admin.groups.changes import observe_groups, set_offsets
 from logctl.admin.health.causes.unreachable import unreachable_cause
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.runner import Confirmation, plan_change
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.common.errors import Unreachable
 from logctl.local import known_folders, local_nodes
 

@@ -16,7 +16,7 @@ from support.command_runner import run_command
 from support.fakes.controller import CLUSTER_ID
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.common.identifiers import new_uuid
 from logctl.engine.log.disk import RealDisk

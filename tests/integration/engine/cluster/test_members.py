@@ -14,7 +14,7 @@ from support.fakes.controller import CLUSTER_ID
 from support.shared.cluster_members import as_controller, directory_of, newcomer, quorum_seen_by, seeds_of
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 from logctl.engine.log.disk import RealDisk

@@ -14,9 +14,9 @@ from support.clusters.real_cluster import running_nodes
 from support.waiting import wait_until
 
 from logctl.client.admin.quorum import Quorum, describe_quorum
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.wire.messages.vote import VoteRequest
 

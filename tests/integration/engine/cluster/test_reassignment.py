@@ -9,7 +9,7 @@ from support.shared.cluster_reassignment import create, is_so, nodes
 from support.waiting import wait_until
 
 from logctl.client.admin.quorum import Quorum, describe_quorum
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 

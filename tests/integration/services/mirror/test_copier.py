@@ -15,9 +15,9 @@ from support.fakes.copiers import QUICK_LIMITS, answer_with, driven_copier, lose
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions, Producer
-from logctl.client.transaction_requests import VERSION_1
-from logctl.client.transactions import TransactionalProducer
+from logctl.client.producing.producer import ProduceOptions, Producer
+from logctl.client.producing.transaction_requests import VERSION_1
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.server import copier, target_transaction
 from logctl.services.mirror.server.copier_types import CopierLost

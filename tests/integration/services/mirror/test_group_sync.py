@@ -10,11 +10,11 @@ from support.clusters.mirrors import PATIENCE_S, cluster_pair
 from support.ports import free_port
 
 from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster
-from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import DeadlineExceeded
 from logctl.services.mirror.model import names
 from logctl.services.mirror.model.control import ControlWriter, MirrorPhase, create_state_topics

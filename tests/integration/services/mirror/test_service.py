@@ -13,8 +13,8 @@ from support.command_runner import run_command
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.producer import ProduceOptions
-from logctl.client.transactions import TransactionalProducer
+from logctl.client.producing.producer import ProduceOptions
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.common.errors import OperationFailed
 from logctl.services.mirror.model.control import ControlWriter, MirrorPhase, fence_slots, running_instances
 from logctl.services.mirror.model.names import transactional_id

@@ -11,9 +11,9 @@ import pytest
 from support.clusters.mirrors import PATIENCE_S, cluster_pair
 from support.waiting import wait_until
 
+from logctl.client.consuming.time_search import newest_records, offsets_at_time, records_at_time, resolve
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import Position, PositionKind, ranges
-from logctl.client.time_search import newest_records, offsets_at_time, records_at_time, resolve
 from logctl.common.errors import Cancelled
 from logctl.wire.records import NewRecord
 

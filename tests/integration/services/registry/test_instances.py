@@ -20,15 +20,15 @@ from support.clusters.registry_process import NODE_SETTINGS, RegistryProcess
 from support.command_runner import run_command
 from support.waiting import settles, wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.group_member import ClassicMembership, GroupMember
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.client.positions import Range
-from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.producing.producer import ProduceOptions, Producer
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TableCursor, TableOutdated, TableReader, TableWriter, table_end
-from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.services.registry.model.records import Key
 from logctl.services.registry.model.state import RegistryState

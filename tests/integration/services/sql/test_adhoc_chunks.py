@@ -8,9 +8,9 @@ from confluent_kafka.admin import AdminClient
 from support.clients.filled_topics import fill
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
+from logctl.client.consuming.read_errors import LogTruncated, OffsetsGone, TopicCreatedAgain
 from logctl.client.deadline import Deadline
-from logctl.client.read_errors import LogTruncated, OffsetsGone, TopicCreatedAgain
 from logctl.embedded import Node
 
 

@@ -14,7 +14,7 @@ from confluent_kafka.serialization import SerializationContext
 from support.clients.sql_statements import SqlOperator
 from support.clusters.registry import running_registry
 
-from logctl.client.partitioner import partition_for
+from logctl.client.producing.partitioner import partition_for
 from logctl.common.errors import UsageError
 from logctl.embedded import Node
 from logctl.services.sql.admin.answer import SqlOptions

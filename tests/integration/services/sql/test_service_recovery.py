@@ -17,9 +17,9 @@ from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import ranges
+from logctl.client.producing.transaction_errors import CommitUnknown, ProducerFenced
+from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.service_topics import recognise_topics
-from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
-from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.sql.model.continuous import changelog
 from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus

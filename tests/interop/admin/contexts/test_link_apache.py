@@ -26,9 +26,9 @@ from support.ports import free_port
 
 from logctl.admin.contexts.properties import ClientProperties, assemble, from_file
 from logctl.cli.main import main
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
+from logctl.client.connection.link import Address
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.local.apache import ApacheNode
 from logctl.wire.messages.metadata import MetadataRequest

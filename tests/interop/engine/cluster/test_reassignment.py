@@ -14,7 +14,7 @@ from support.clusters.node import Node
 from support.shared.cluster_reassignment import create, is_so, nodes, seen
 from support.waiting import wait_until
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.messages.alter_partition_reassignments import (

@@ -36,7 +36,7 @@ from support.ports import free_port
 from support.waiting import settles
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions

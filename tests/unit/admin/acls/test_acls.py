@@ -22,7 +22,7 @@ from logctl.admin.acls.rules import (
 )
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError

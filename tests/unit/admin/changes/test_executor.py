@@ -29,7 +29,7 @@ from logctl.admin.changes.state_check import Remaining
 from logctl.admin.health import checks
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.runner import run_health_checks
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import (

@@ -240,7 +240,7 @@ def test_a_partition_is_compacted_only_if_all_keys_were_read_and_differ(monkeypa
 
 def test_markers_reach_every_partition_in_a_committed_transaction_with_its_own_id(monkeypatch):
     requests = Mock(return_value=Mock(init_producer_id=lambda *_: "id"))
-    monkeypatch.setattr("logctl.client.transaction_requests.TransactionRequests", requests)
+    monkeypatch.setattr("logctl.client.producing.transaction_requests.TransactionRequests", requests)
     MarkerWriter(None, None)
     MarkerWriter(None, None).write([A0, A1, B0], None)
     assert len({made.args for made in requests.call_args_list}) == 2

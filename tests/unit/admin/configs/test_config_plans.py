@@ -18,7 +18,7 @@ from logctl.admin.configs.diff import differences
 from logctl.admin.configs.setting_names import OF_BROKERS
 from logctl.admin.topics.changes import AddPartitions
 from logctl.client.admin.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError

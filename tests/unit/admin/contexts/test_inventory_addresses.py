@@ -7,7 +7,7 @@ import pytest
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.inventory_addresses import client_addresses
 from logctl.admin.contexts.target import ClusterTarget, recorded_target
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 
 TWO = ["CONTROLLER://:9093", "INTERNAL://:9094", "INSIDE://:1000", "SSL://0.0.0.0:2000", "OUTSIDE://:3000"]
 

@@ -9,8 +9,8 @@ import pytest
 
 from logctl.admin.contexts.properties import ClientProperties, assemble, from_file, from_flags, parse_properties
 from logctl.admin.contexts.property_names import KNOWN_ELSEWHERE, USED
-from logctl.client.connections import parse_addresses
-from logctl.client.link import Address
+from logctl.client.connection.client import parse_addresses
+from logctl.client.connection.link import Address
 from logctl.common.errors import UsageError
 from logctl.common.files.properties import parse
 from logctl.security.secrets import Secret

@@ -7,7 +7,7 @@ from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
 from logctl.admin.groups.markers import MarkerFilter
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.messages.fetch import AbortedTransaction

@@ -22,7 +22,7 @@ from logctl.client.admin.coordinator_faults import CoordinatorFault
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.log_dirs import LogDirReplica as HeldReplica
 from logctl.client.admin.quorum import Quorum, QuorumReplica
-from logctl.client.link import Address
+from logctl.client.connection.link import Address
 from logctl.client.routing import ClusterBroker, PartitionReassignment, refusal
 from logctl.common.build import Build
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError

@@ -12,7 +12,7 @@ from logctl.admin.health.checks import find, judge
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.nodes.cluster_view import _ASKS, PARTS, ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire import errors

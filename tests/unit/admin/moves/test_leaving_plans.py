@@ -22,7 +22,7 @@ from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder, forget_broker, set_aside
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, voter
 from logctl.client.admin.configs import Entity
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import Declined, OperationFailed, UsageError

@@ -22,7 +22,7 @@ from logctl.admin.moves.throttle_access import THROTTLE_ACCESS
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.client.admin.configs import Config, Entity
 from logctl.client.admin.log_dirs import BrokerLogDir
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed, StalePlan, UsageError
 

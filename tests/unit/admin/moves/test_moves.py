@@ -17,7 +17,7 @@ from logctl.admin.moves.owned_throttles import ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import held, observe_moves, observe_replicas
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.moves.wave_run import move
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed

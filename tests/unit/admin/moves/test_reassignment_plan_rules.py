@@ -25,7 +25,7 @@ from logctl.admin.moves.schedule import resources_for, schedule
 from logctl.admin.moves.throttle_changes import RemoveLeftovers
 from logctl.admin.topics.disk_room import FULL_SHARE
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
-from logctl.client.link import NotOffered
+from logctl.client.connection.link import NotOffered
 from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed, StalePlan, UsageError
 
 STRICT = MoveLimits(allowed=())

@@ -8,7 +8,7 @@ from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.reassignments import MOVES
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed, UsageError
 

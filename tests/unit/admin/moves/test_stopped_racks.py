@@ -12,7 +12,7 @@ from logctl.admin.moves.facts import DISKS
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.journalled import targets_of_plan
 from logctl.admin.moves.reassign import Reassign
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker
 
 pytestmark = pytest.mark.slow

@@ -19,7 +19,7 @@ from logctl.admin.moves.journalled import grid_moves
 from logctl.admin.moves.outlook import of_disks, of_placement
 from logctl.admin.topics.dashed_names import undashed
 from logctl.client.admin.log_dirs import BrokerLogDir
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed, UsageError
 

@@ -23,7 +23,7 @@ from logctl.admin.nodes.features import (
     observe_features,
     update_features,
 )
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError

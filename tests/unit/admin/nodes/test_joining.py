@@ -8,7 +8,7 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 
 from logctl.admin.nodes.join import JoinInfo, ask_to_join, wait_until_in
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed

@@ -6,9 +6,9 @@ from support.fakes.scripted import ScriptedCluster
 
 from logctl.admin.health.checks import find
 from logctl.client.admin.builds import NodeBuild, node_builds
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.build import Build
 from logctl.wire import errors

@@ -7,7 +7,7 @@ from support.round_trips import counted_round_trips
 
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.admin.nodes.parts_ahead import PartsAhead
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
 from logctl.client.reading import one_reading
 from logctl.client.routing import Cluster

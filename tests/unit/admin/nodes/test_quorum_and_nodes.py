@@ -10,9 +10,9 @@ from support.sessions import session_of
 
 from logctl.admin.nodes.nodes import ClusterNode, list_nodes, observe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum, quorum_from
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire import errors

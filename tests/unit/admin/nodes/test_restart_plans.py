@@ -15,7 +15,7 @@ from logctl.admin.nodes.restart import RestartNodes
 from logctl.admin.nodes.rolling import QuorumWatch, RollingFacts, RollingOptions, blocked_by, majority_lost
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.admin.quorum import Quorum, QuorumReplica
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed
 from logctl.common.node_description import LocalNode

@@ -20,7 +20,7 @@ from logctl.admin.nodes.voters import (
     remove_voter,
     voter,
 )
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError

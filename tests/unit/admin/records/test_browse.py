@@ -8,7 +8,7 @@ from support.fakes.scripted_logs import ScriptedLogs
 
 from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follow, newer, older, read_record
 from logctl.admin.records.search import parse_search
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import BEGINNING, END, parse_position
 from logctl.client.routing import Cluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.records.key_placement import judged_placement
-from logctl.client.partitioner import KEY_HASHES, key_hashes, partition_for, partitioner_named
+from logctl.client.producing.partitioner import KEY_HASHES, key_hashes, partition_for, partitioner_named
 from logctl.common.errors import UsageError
 
 KEYS = [b"user%d" % number for number in range(30)]

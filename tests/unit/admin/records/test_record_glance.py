@@ -11,7 +11,7 @@ from support.fakes.scripted import ScriptedCluster, topic_id
 
 from logctl.admin.records import sample as record_glance
 from logctl.admin.records.sample import SampledRecords, Span, glance
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed

@@ -7,16 +7,16 @@ from typing import Any
 import pytest
 from support.fakes.scripted import topic_id
 from support.generators.logs import expired_marker
-from unit.client.test_consumer import ScriptedLogs, cluster, logs  # noqa: F401 - fixtures
+from unit.client.consuming.test_consumer import ScriptedLogs, cluster, logs  # noqa: F401 - fixtures
 
 from logctl.admin.records.verify import FINDINGS_KEPT, PartitionCheck
-from logctl.client.aborted import batches_read
-from logctl.client.batch_reader import Batches, BatchReader
-from logctl.client.connections import Client, parse_addresses
-from logctl.client.consumer import ConsumeOptions
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.aborted import batches_read
+from logctl.client.consuming.batch_reader import Batches, BatchReader
+from logctl.client.consuming.consumer import ConsumeOptions
+from logctl.client.consuming.span_reader import PositionMoved
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import PositionMoved
 from logctl.wire import errors
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData

@@ -10,7 +10,7 @@ import pytest
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.topics.elections import Elect, ElectionType, read_places
-from logctl.client.connections import parse_addresses
+from logctl.client.connection.client import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import OperationFailed, UsageError
 

@@ -21,7 +21,7 @@ from logctl.admin.topics.elections import Elect, ElectionType, elect
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection, describe_topics, pages
 from logctl.client.admin.log_dirs import describe_log_dirs
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END
 from logctl.client.routing import Cluster

@@ -16,7 +16,7 @@ from logctl.admin.health.findings import verdict
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.admin.transactions.producers import find_hanging
 from logctl.admin.transactions.transactions import AbortHanging
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied

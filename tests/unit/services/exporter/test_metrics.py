@@ -18,7 +18,7 @@ from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.unread import TimeLagReader
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded

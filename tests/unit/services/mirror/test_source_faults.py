@@ -12,7 +12,7 @@ from support.fakes.scripted_logs import ScriptedLogs, ScriptedPartition
 from support.fakes.source_readings import Reading
 from support.generators.source_logs import TOPIC, start_at
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.server.source_reader import SourceReader

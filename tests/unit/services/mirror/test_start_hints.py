@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.client.read_errors import read_refusal
+from logctl.client.consuming.read_errors import read_refusal
 from logctl.client.routing import refusal
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.model.names import control_topic, mirror_group

@@ -13,7 +13,7 @@ from support.fakes.scripted_http import Request, scripted_http
 from support.sessions import session_of
 
 from logctl.admin.contexts.session import Session
-from logctl.client.connections import Client
+from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError

@@ -7,7 +7,7 @@ from itertools import groupby
 
 import pytest
 
-from logctl.client.read_errors import UnreadableBatch
+from logctl.client.consuming.read_errors import UnreadableBatch
 from logctl.services.mirror.admin.verify.comparison import MappedSpan, compare_partition
 from logctl.services.mirror.admin.verify.logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
 from logctl.services.mirror.model.progress import OffsetRun

@@ -11,7 +11,7 @@ from decimal import Decimal
 import pytest
 from support.fakes.sql_records import chunk_of, decoded, encoded, relation_of
 
-from logctl.client.partitioner import partition_for
+from logctl.client.producing.partitioner import partition_for
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.formats.decoding import RowDecoder, UnreadableRecords

@@ -11,8 +11,8 @@ from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 from support.waiting import wait_until
 
-from logctl.client.chunk_reader import ChunkReader
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connection.client import Client, parse_addresses
+from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.routing import Cluster
 from logctl.services.sql.model.continuous import ordered_reader
 from logctl.services.sql.model.continuous.event_time import EventTime

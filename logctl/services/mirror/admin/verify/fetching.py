@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from logctl.client.consuming.read_errors import LogTruncated
+from logctl.client.consuming.span_reader import Portion, PositionMoved, SpanReader, fetch_options
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
-from logctl.client.read_errors import LogTruncated
 from logctl.client.routing import Cluster
-from logctl.client.span_reader import Portion, PositionMoved, SpanReader, fetch_options
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.verify.logs import ComparedBatch, EmptyUntil, LogCursor, LogEvent, LogStart
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple, Protocol
 
-from logctl.client.read_errors import UnreadableBatch
+from logctl.client.consuming.read_errors import UnreadableBatch
 from logctl.wire.errors import WireError
 from logctl.wire.records import HEADER_BYTES, BatchHeader, Record, check_batch, unchecked_records
 

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 import duckdb
 
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.services.sql.model.continuous.event_time import EventTime

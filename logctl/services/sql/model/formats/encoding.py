@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import duckdb
 
-from logctl.client.partitioner import partition_for
+from logctl.client.producing.partitioner import partition_for
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import quote_name, quote_text

@@ -29,7 +29,7 @@ from logctl.admin.health.monitor import HealthReport
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
 from logctl.cli.shell.output import Format, Layout, laid_out
-from logctl.client.cluster_identity import OtherCluster
+from logctl.client.connection.cluster_identity import OtherCluster
 from logctl.client.routing import PartitionReassignment, refusal
 from logctl.common.errors import Unreachable
 from logctl.common.node_description import LocalNode

@@ -11,7 +11,7 @@ from logctl.admin.health.findings import HealthThresholds
 from logctl.admin.moves.facts import room_of
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
-from logctl.client.connections import Address
+from logctl.client.connection.client import Address
 from logctl.client.routing import ClusterBroker
 
 MIB, GIB = 1 << 20, 1 << 30

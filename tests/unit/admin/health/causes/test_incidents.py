@@ -24,7 +24,7 @@ from logctl.admin.health.causes.model import cause, change_remedy, read_remedy
 from logctl.admin.health.causes.recovery import measure_recovery
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.client.admin.log_dirs import BrokerLogDir
-from logctl.client.link import Address
+from logctl.client.connection.link import Address
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Unreachable
 

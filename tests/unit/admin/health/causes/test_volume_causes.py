@@ -31,7 +31,7 @@ from logctl.admin.health.causes.growth import GrowthMeter
 from logctl.admin.health.checks import judge
 from logctl.admin.health.findings import verdict
 from logctl.admin.nodes.damage import LogDirFault, StorageFaults
-from logctl.client.link import Address
+from logctl.client.connection.link import Address
 
 RULES = {"orders": RetentionRules()}
 

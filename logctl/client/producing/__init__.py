@@ -1,0 +1,1 @@
+"""Writing records: partitioning, batching, retries and transactions."""
