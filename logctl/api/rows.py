@@ -71,8 +71,8 @@ from logctl.services.registry.admin.listing import ListedIncompatibility
 from logctl.services.registry.admin.listing import ListedRegistrySettings
 from logctl.services.registry.admin.listing import ListedSchema
 from logctl.services.registry.admin.listing import ListedSubject
-from logctl.services.sql.admin.query_listing import DescribedQuery
-from logctl.services.sql.admin.query_listing import ListedQuery
+from logctl.services.sql.admin.queries.listing import DescribedQuery
+from logctl.services.sql.admin.queries.listing import ListedQuery
 
 __all__ = [
     "ActiveProducer",

@@ -45,7 +45,7 @@ FOREIGN_TEXT = {
 STORED_TEXT = {
     "admin/topics/tier_status.py:advises_verify": "the hint in a DescribeTieredStorage response",
     "engine/simulation/machine.py:_log_event": "a simulated node's log, in which an internal fault fails the run",
-    "services/sql/admin/query_reads.py:service_condition": "the status that a service of an earlier release has stored",
+    "services/sql/admin/queries/reads.py:service_condition": "the status that an earlier release has stored",
 }
 """The functions that read a log or a served format, which has only the sentence."""
 REPETITIONS = {

@@ -250,7 +250,7 @@ def _connectors(session: Any) -> list[str]:
 
 
 def _queries(session: Any) -> list[str]:
-    from logctl.services.sql.admin.definition_store import read_definitions
+    from logctl.services.sql.admin.definitions.store import read_definitions
 
     queries = read_definitions(session.cluster, session.deadline).queries.values()
     return sorted({name for query in queries for name in (query.id, query.sink.name)})

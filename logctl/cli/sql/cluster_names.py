@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar, cast
 from logctl.admin.contexts.session import Session, session_with
 from logctl.common.errors import LogctlError
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 
 _TIMEOUT_S: Final = 3.0
@@ -36,7 +36,7 @@ class ClusterSqlNames:
         return sorted((relation.name, relation.kind.lower()) for relation in self._declared())
 
     def columns(self, name: str) -> Sequence[tuple[str, str]]:
-        from logctl.services.sql.admin.adhoc_query import columns_of
+        from logctl.services.sql.admin.adhoc.query import columns_of
 
         declared = {relation.name: relation for relation in self._declared()}
         if (relation := declared.get(name) or declared.get(name.upper())) is not None:

@@ -24,7 +24,7 @@ from logctl.services.sql.admin.statements import prepare
 from logctl.services.sql.model.ksql.script import is_adhoc
 
 if TYPE_CHECKING:
-    from logctl.services.sql.admin.create import CreateStatement
+    from logctl.services.sql.admin.definitions.create import CreateStatement
     from logctl.services.sql.model.ksql.statements import SqlStatement
 
 _BAR_CELLS: Final = 20
@@ -64,7 +64,7 @@ class StatementRunner:
             if isinstance(meaning, SetProperty):
                 self._options = self._options.with_property(meaning, self._initial_options)
             elif isinstance(meaning, CreateRelation | CreateAsSelect | InsertSelect):
-                from logctl.services.sql.admin.create import CreateStatement
+                from logctl.services.sql.admin.definitions.create import CreateStatement
 
                 creations.append(CreateStatement(statement.text, meaning, self._options, statement.place))
             else:
@@ -84,7 +84,7 @@ class StatementRunner:
         if not creations:
             return Exit.DONE
         from logctl.cli.shell.change import change
-        from logctl.services.sql.admin.create import CreateDefinitions
+        from logctl.services.sql.admin.definitions.create import CreateDefinitions
 
         with self._new_session() as session:
             return change(session, CreateDefinitions(tuple(creations)), self._common.flags)

@@ -46,18 +46,18 @@ PLUGIN = Plugin(
     },
     address=FLINK,
     resources=(
-        ResourceKind("stream", observe=".sql.admin.definition_plans:observe_streams", shown_by="sql 'SHOW STREAMS'"),
-        ResourceKind("table", observe=".sql.admin.definition_plans:observe_tables", shown_by="sql 'SHOW TABLES'"),
+        ResourceKind("stream", observe=".sql.admin.definitions.plans:observe_streams", shown_by="sql 'SHOW STREAMS'"),
+        ResourceKind("table", observe=".sql.admin.definitions.plans:observe_tables", shown_by="sql 'SHOW TABLES'"),
         ResourceKind(
             "query",
-            observe=".sql.admin.definition_plans:observe_queries",
+            observe=".sql.admin.definitions.plans:observe_queries",
             shown_by="sql query list",
             implies=("acl",),  # the ACLs of the SQL service follow the query
         ),
-        ResourceKind("flink-job", observe=".sql.admin.definition_plans:observe_jobs", shown_by="sql query list"),
+        ResourceKind("flink-job", observe=".sql.admin.definitions.plans:observe_jobs", shown_by="sql query list"),
         ResourceKind(
             "definition",
-            ".sql.admin.definition_actions",
+            ".sql.admin.definitions.actions",
             ruled_actions=(RuledAction("definition.delete_results", "topic", "emptied_topic", is_deletion=True),),
         ),
         ResourceKind("rows", ".sql.admin.insert_values"),

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.listings.units import count_text, time_text
-from logctl.services.sql.admin.query_listing import QUERIES
+from logctl.services.sql.admin.queries.listing import QUERIES
 from logctl.tui.control.actions import NOTHING, ONE, changes, names, opens, opens_row
 from logctl.tui.data.collect import Item
 from logctl.tui.read_view import ReadView

@@ -18,7 +18,7 @@ from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.client.topic_table import create_table
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, status_record
 from logctl.wire.records import NewRecord

@@ -29,7 +29,7 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import UsageError
 from logctl.local.jvm import flink_jars, jdk
 from logctl.security.http_json import JsonService
-from logctl.services.sql.admin.flink_gateway import FlinkSession
+from logctl.services.sql.admin.flink.gateway import FlinkSession
 
 _START_S = 180.0
 

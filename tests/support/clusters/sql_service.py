@@ -25,7 +25,7 @@ from logctl.client.positions import BEGINNING, END, ranges
 from logctl.client.producing.producer import ProduceOptions
 from logctl.client.producing.transactions import TransactionalProducer
 from logctl.client.routing import Cluster
-from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
+from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.status import CHANGELOG_PREFIX, QueryStatus
 from logctl.wire.records import NewRecord

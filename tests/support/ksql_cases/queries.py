@@ -14,7 +14,7 @@ from support.ksql_cases.verdicts import compare
 
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.sql.admin import insert_values
-from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_relation
+from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_relation
 from logctl.services.sql.model.continuous.limits import check_plan
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.database import open_database

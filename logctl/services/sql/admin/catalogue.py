@@ -9,7 +9,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.services.sql.admin.query_listing import DESCRIBED_QUERIES, QUERIES, ListedQuery, listed_query
+from logctl.services.sql.admin.queries.listing import DESCRIBED_QUERIES, QUERIES, ListedQuery, listed_query
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
@@ -37,7 +37,7 @@ def list_(session: Session, queries: _Patterns = ()) -> View:
 
     A query is unassigned while no SQL service or Flink job runs it.
     """
-    from logctl.services.sql.admin.query_reads import read_queries
+    from logctl.services.sql.admin.queries.reads import read_queries
 
     items, errors = read_queries(session, queries)
     return QUERIES.view([listed_query(item) for item in items], errors)
@@ -46,7 +46,7 @@ def list_(session: Session, queries: _Patterns = ()) -> View:
 @read(DESCRIBED_QUERIES, example="totals", watch=Repeat())
 def describe(session: Session, queries: _Patterns = ()) -> View:
     """Show continuous queries with their statement, their counters and their position in each partition."""
-    from logctl.services.sql.admin.query_reads import read_queries
+    from logctl.services.sql.admin.queries.reads import read_queries
 
     return DESCRIBED_QUERIES.view(*read_queries(session, queries))
 
@@ -75,7 +75,7 @@ def apply(
     statement. CREATE OR REPLACE changes a definition, and may delete its results to compute them again.
     A new query starts at the earliest offsets, unless SET 'auto.offset.reset' = 'latest' comes before it.
     """
-    from logctl.services.sql.admin.apply import ApplyStatements
+    from logctl.services.sql.admin.definitions.apply import ApplyStatements
 
     return ApplyStatements(statement, file, engine)
 
@@ -83,7 +83,7 @@ def apply(
 @change(actions="definition.pause", risk=Risk.DISRUPTIVE, example={"queries": ["totals"]})
 def pause(queries: _Queries = (), *, every: _All = False) -> Unresolved:
     """Pause continuous queries. A paused query keeps its state and its positions."""
-    from logctl.services.sql.admin.control import PauseQueries, QuerySelection
+    from logctl.services.sql.admin.definitions.control import PauseQueries, QuerySelection
 
     return PauseQueries(QuerySelection(queries, every), is_paused=True)
 
@@ -91,7 +91,7 @@ def pause(queries: _Queries = (), *, every: _All = False) -> Unresolved:
 @change(actions="definition.resume", example={"queries": ["totals"]})
 def resume(queries: _Queries = (), *, every: _All = False) -> Unresolved:
     """Resume paused queries from their positions."""
-    from logctl.services.sql.admin.control import PauseQueries, QuerySelection
+    from logctl.services.sql.admin.definitions.control import PauseQueries, QuerySelection
 
     return PauseQueries(QuerySelection(queries, every), is_paused=False)
 
@@ -107,7 +107,7 @@ def terminate(
     ] = False,
 ) -> Unresolved:
     """End continuous queries and delete their state. Their streams, tables and topics remain."""
-    from logctl.services.sql.admin.control import QuerySelection, TerminateQueries
+    from logctl.services.sql.admin.definitions.control import QuerySelection, TerminateQueries
 
     return TerminateQueries(QuerySelection(queries, every), if_exists, keep_job)
 
@@ -137,6 +137,6 @@ def restart(
     Use this when a query has stopped because its state cannot be rebuilt. The results so far stay in the query's
     topic. Tables are always read from their beginning.
     """
-    from logctl.services.sql.admin.control import RestartQuery
+    from logctl.services.sql.admin.definitions.control import RestartQuery
 
     return RestartQuery(query, start)

@@ -14,12 +14,12 @@ from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_per
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.cluster_view import ClusterView
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
-from logctl.services.sql.admin.query_drops import drops_text, has_recent_drop, lacks_groups
+from logctl.services.sql.admin.queries.drops import drops_text, has_recent_drop, lacks_groups
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.status import STALE_AFTER_MS, QueryStatus, query_of_group
 
 if TYPE_CHECKING:
-    from logctl.services.sql.admin.query_reads import QueryCondition
+    from logctl.services.sql.admin.queries.reads import QueryCondition
 
 SQL_CHECK: Final = "sql"
 _SERVICE: Final = "SQL service"
@@ -47,9 +47,9 @@ def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> li
     """Return the findings. None: the cluster has no definitions that the user may read, and the check is not named."""
     if not (is_named or DEFINITIONS_TOPIC in view.topics):
         return None
-    from logctl.services.sql.admin.definition_rules import unreadable_hint
-    from logctl.services.sql.admin.definition_store import read_definitions
-    from logctl.services.sql.admin.query_reads import expiry_conditions, query_conditions
+    from logctl.services.sql.admin.definitions.rules import unreadable_hint
+    from logctl.services.sql.admin.definitions.store import read_definitions
+    from logctl.services.sql.admin.queries.reads import expiry_conditions, query_conditions
 
     try:
         definitions = read_definitions(session.cluster, session.deadline)
@@ -134,7 +134,7 @@ def _drop_findings(subject: str, status: QueryStatus, now_ms: int, *, may_warn: 
 def _merge_findings(queries: Sequence[QueryDefinition]) -> Iterator[HealthFinding]:
     """Yield a warning for each query whose merged updates are read as a stream or joined to a stream, also by way of
     other tables. Queries of tables alone reach the same rows with merged updates."""
-    from logctl.services.sql.admin.merged_inputs import MergingWriter, merging_writers
+    from logctl.services.sql.admin.definitions.merged_inputs import MergingWriter, merging_writers
 
     readers: dict[MergingWriter, list[str]] = {}
     for reader in queries:

@@ -23,10 +23,10 @@ from logctl.client.deadline import now_ms
 from logctl.client.producing.partitioner import DEFAULT_PARTITIONER
 from logctl.client.producing.producer import ProduceOptions, Producer
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
-from logctl.services.sql.admin.definition_plans import PlannedStatement, relation_resource, relation_state
-from logctl.services.sql.admin.definition_rules import find_relation, label
-from logctl.services.sql.admin.definition_store import read_definitions
-from logctl.services.sql.admin.new_queries import existing_topic, refuse_reserved_topic
+from logctl.services.sql.admin.definitions.new_queries import existing_topic, refuse_reserved_topic
+from logctl.services.sql.admin.definitions.plans import PlannedStatement, relation_resource, relation_state
+from logctl.services.sql.admin.definitions.rules import find_relation, label
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import open_database

@@ -18,9 +18,9 @@ from logctl.client.positions import BEGINNING, END
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files import exact_json
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.new_queries import existing_topic
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.masking import MASKED_WHOLE, masking_rules
-from logctl.services.sql.admin.new_queries import existing_topic
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.formats.rules import WINDOW_BYTES
 from logctl.services.sql.model.ksql.statements import PrintStatement

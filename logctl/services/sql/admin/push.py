@@ -30,8 +30,8 @@ from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
+from logctl.services.sql.admin.definitions.new_queries import existing_topic, start_offsets
 from logctl.services.sql.admin.masking import chunk_masker, masking_rules
-from logctl.services.sql.admin.new_queries import existing_topic, start_offsets
 from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.event_time import IDLE_AFTER_S, NO_TIME, SettledTime, default_idle_s
 from logctl.services.sql.model.continuous.ordered_reader import OrderedReader, StepRecords

@@ -20,9 +20,9 @@ from logctl.local import start_options
 from logctl.local.secured_folder import login_properties
 from logctl.security.first_users import from_properties
 from logctl.security.secrets import Secret
-from logctl.services.sql.admin.definition_plans import PlannedStatement, sequence_of
-from logctl.services.sql.admin.definition_store import read_definitions
-from logctl.services.sql.admin.query_rights import (
+from logctl.services.sql.admin.definitions.plans import PlannedStatement, sequence_of
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.rights import (
     ClusterAccess,
     granting,
     missing_rules,

@@ -10,11 +10,11 @@ from logctl.admin.contexts.session import Session
 from logctl.client.names import legal
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.services.sql.admin.definition_plans import columns_text, relation_properties
-from logctl.services.sql.admin.definition_rules import find_relation
-from logctl.services.sql.admin.definition_store import read_definitions
-from logctl.services.sql.admin.new_queries import find_topic
-from logctl.services.sql.admin.query_reads import described_queries, select_queries
+from logctl.services.sql.admin.definitions.new_queries import find_topic
+from logctl.services.sql.admin.definitions.plans import columns_text, relation_properties
+from logctl.services.sql.admin.definitions.rules import find_relation
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.queries.reads import described_queries, select_queries
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, RELATION_PREFIX, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DescribeStatement, ShowStatement
@@ -104,7 +104,7 @@ def describe(session: Session, statement: DescribeStatement, options: SqlOptions
         definitions, denied = SqlDefinitions(), error
     is_declared = statement.name in definitions.relations or RELATION_PREFIX + statement.name in definitions.unreadable
     if not is_declared and legal(statement.written_name) and find_topic(session, statement.written_name):
-        from logctl.services.sql.admin.adhoc_query import columns_of
+        from logctl.services.sql.admin.adhoc.query import columns_of
 
         columns = columns_of(session, statement.written_name, options)
         notice = f"{statement.written_name} is a topic, not a stream or table; SELECT can still read its columns"

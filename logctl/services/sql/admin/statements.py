@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.services.sql.admin.adhoc.declared_names import DeclaredNames
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
-from logctl.services.sql.admin.declared_names import DeclaredNames
-from logctl.services.sql.admin.definition_rules import find_relation
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.rules import find_relation
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.ksql.script import is_adhoc, split_statements
 from logctl.services.sql.model.packages import require_sql_packages
 
@@ -58,10 +58,10 @@ def _ask(session: Session, text: str, options: SqlOptions) -> SqlAnswer:
 
 def _adhoc_answer(session: Session, text: str, options: SqlOptions, names: DeclaredNames) -> SqlAnswer:
     if options.engine == "flink":
-        from logctl.services.sql.admin.flink_answers import adhoc_answer
+        from logctl.services.sql.admin.flink.answers import adhoc_answer
 
         return adhoc_answer(session, text, options, names.find_input)
-    from logctl.services.sql.admin.adhoc_query import ask
+    from logctl.services.sql.admin.adhoc.query import ask
 
     return ask(session, text, options, names)
 
@@ -72,7 +72,7 @@ def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAns
     definitions = read_definitions(session.cluster, session.deadline)
     plan = plan_query(statement, {name: find_relation(definitions, name) for name in statement.select.input_names})
     if options.engine == "flink":
-        from logctl.services.sql.admin.flink_answers import push_answer
+        from logctl.services.sql.admin.flink.answers import push_answer
 
         return push_answer(session, plan, options, statement.limit)
     from logctl.services.sql.admin.push import push_query
@@ -82,8 +82,13 @@ def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAns
 
 
 def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unresolved:
-    from logctl.services.sql.admin.control import DropRelation, PauseQueries, QuerySelection, TerminateQueries
-    from logctl.services.sql.admin.create import CreateDefinitions, CreateStatement, Creation
+    from logctl.services.sql.admin.definitions.control import (
+        DropRelation,
+        PauseQueries,
+        QuerySelection,
+        TerminateQueries,
+    )
+    from logctl.services.sql.admin.definitions.create import CreateDefinitions, CreateStatement, Creation
     from logctl.services.sql.admin.insert_values import InsertRows
     from logctl.services.sql.model.ksql import statements as ksql
 

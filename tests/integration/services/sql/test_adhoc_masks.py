@@ -21,7 +21,7 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.embedded import Node
 from logctl.schemas.codecs.codec import zigzag
 from logctl.schemas.formats import parse
-from logctl.services.sql.admin.adhoc_query import ask
+from logctl.services.sql.admin.adhoc.query import ask
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 

@@ -21,7 +21,7 @@ from support.clusters.registry import running_registry
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.common.errors import Cancelled, OperationFailed, UsageError
 from logctl.embedded import Node
-from logctl.services.sql.admin.adhoc_query import ask, columns_of
+from logctl.services.sql.admin.adhoc.query import ask, columns_of
 from logctl.services.sql.admin.answer import SqlOptions
 
 LARGE = 30_000

@@ -14,9 +14,9 @@ from support.clusters.registry import running_registry
 from logctl.client.admin.offsets import commit_offsets
 from logctl.common.errors import DeadlineExceeded
 from logctl.embedded import Node
-from logctl.services.sql.admin import writer_checks
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.playbook_check import query_rows
+from logctl.services.sql.admin.queries import writer_checks
 from logctl.services.sql.admin.statements import prepare
 from logctl.services.sql.server.checkpoint import PartitionProgress, QueryCheckpoint, QueryTotals, offsets_of
 

@@ -10,7 +10,7 @@ from confluent_kafka import Consumer
 from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 from support.waiting import wait_until
 
-from logctl.services.sql.admin import definition_store
+from logctl.services.sql.admin.definitions import store as definition_store
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.status import ELECTION_GROUP
 

@@ -11,7 +11,7 @@ from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator
 from logctl.admin.acls.access_settings import AuthorizerSettings
 from logctl.admin.acls.rules import Rule
 from logctl.embedded import Node
-from logctl.services.sql.admin.query_rights import ClusterAccess, missing_rules, service_rule, service_rules
+from logctl.services.sql.admin.queries.rights import ClusterAccess, missing_rules, service_rule, service_rules
 from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, reach_warnings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.status import CHANGELOG_PREFIX

@@ -17,7 +17,7 @@ from support.generators.sql_oracle import START_MS, OracleEvent
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.continuous import event_time
 from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
 from logctl.services.sql.model.status import QueryStatus

@@ -16,7 +16,7 @@ from support.generators.sql_oracle import CASES, START_MS, OracleEvent, random_e
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
-from logctl.services.sql.admin.definition_store import update_definitions
+from logctl.services.sql.admin.definitions.store import update_definitions
 
 pytestmark = pytest.mark.timeout(600)
 

@@ -11,9 +11,10 @@ from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.runner import Confirmation, plan_change
 from logctl.client.election import GroupElection
 from logctl.common.errors import LogctlError
-from logctl.services.sql.admin import definition_actions, definition_store
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit
+from logctl.services.sql.admin.definitions import actions as definition_actions
+from logctl.services.sql.admin.definitions import store as definition_store
+from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit
 from logctl.services.sql.admin.statements import prepare
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, plan_of

@@ -8,7 +8,7 @@ import pytest
 from support.clients.sql_statements import LARGE, ORDERS
 
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.admin import flink_jobs
+from logctl.services.sql.admin.flink import jobs as flink_jobs
 
 
 @pytest.fixture

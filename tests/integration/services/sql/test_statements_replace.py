@@ -11,8 +11,8 @@ from support.clusters.registry import running_registry
 from support.clusters.sql_service import PATIENCE_S, SqlServiceProcess
 from support.waiting import settles, wait_until
 
-from logctl.services.sql.admin import result_deletion
-from logctl.services.sql.admin.definition_store import update_definitions
+from logctl.services.sql.admin.definitions import result_deletion
+from logctl.services.sql.admin.definitions.store import update_definitions
 from logctl.services.sql.model.definitions import plan_of, query_record
 from logctl.services.sql.model.status import STATUS_TOPIC
 

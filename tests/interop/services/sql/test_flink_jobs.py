@@ -40,7 +40,7 @@ from logctl.client.consuming.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.flink_inputs import topic_ranges
+from logctl.services.sql.admin.flink.inputs import topic_ranges
 from logctl.services.sql.admin.statements import prepare
 
 pytestmark = pytest.mark.timeout(900)  # the first test also waits for a cold JVM

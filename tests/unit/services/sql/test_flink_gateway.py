@@ -15,10 +15,10 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.security.http_json import JsonService
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.flink_answers import adhoc_answer
-from logctl.services.sql.admin.flink_gateway import FlinkSession
-from logctl.services.sql.admin.flink_inputs import flink_connection
-from logctl.services.sql.admin.flink_jobs import FlinkJob, list_jobs
+from logctl.services.sql.admin.flink.answers import adhoc_answer
+from logctl.services.sql.admin.flink.gateway import FlinkSession
+from logctl.services.sql.admin.flink.inputs import flink_connection
+from logctl.services.sql.admin.flink.jobs import FlinkJob, list_jobs
 
 Result = Callable[[int], tuple[int, Any]]
 LOGIN = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=ann", "sasl.password=env:PASSWORD")

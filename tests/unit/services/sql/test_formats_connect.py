@@ -15,7 +15,11 @@ from support.ksql_cases.registry import Registry
 
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.schemas.registry_client import SchemaSource
-from logctl.services.sql.admin.schema_checks import precision_warnings, refuse_union_structs, with_input_precision
+from logctl.services.sql.admin.definitions.schema_checks import (
+    precision_warnings,
+    refuse_union_structs,
+    with_input_precision,
+)
 from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.definitions import relation_document, relation_from

@@ -11,11 +11,11 @@ import pytest
 
 from logctl.admin.health.causes.evidence import Unexplained
 from logctl.common.errors import OperationFailed, StalePlan
-from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_cycle
+from logctl.services.sql.admin.definitions.new_queries import new_query_id
+from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_cycle
 from logctl.services.sql.admin.health import findings_of_queries, query_causes
-from logctl.services.sql.admin.new_queries import new_query_id
-from logctl.services.sql.admin.query_drops import drops_text
-from logctl.services.sql.admin.query_reads import service_condition
+from logctl.services.sql.admin.queries.drops import drops_text
+from logctl.services.sql.admin.queries.reads import service_condition
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions, query_record, relation_record
 from logctl.services.sql.model.status import QueryStatus

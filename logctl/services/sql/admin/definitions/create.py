@@ -19,42 +19,42 @@ from logctl.client.deadline import now_ms
 from logctl.client.description import Support, description_of
 from logctl.client.names import MisspelledTopic, check_name
 from logctl.common.errors import AlreadyExists, OperationFailed, UsageError
-from logctl.services.sql.admin import new_queries
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_plans import (
+from logctl.services.sql.admin.definitions import new_queries
+from logctl.services.sql.admin.definitions.merged_inputs import merge_warnings
+from logctl.services.sql.admin.definitions.plans import (
     PlannedStatement,
     observe_jobs,
     sequence_of,
     submit_plan,
 )
-from logctl.services.sql.admin.definition_rules import (
+from logctl.services.sql.admin.definitions.replacement import Replacements
+from logctl.services.sql.admin.definitions.rules import (
     DefinitionEdit,
     apply_edit,
     find_relation,
     label,
     refuse_unreadable,
 )
-from logctl.services.sql.admin.definition_store import read_definitions
-from logctl.services.sql.admin.merged_inputs import merge_warnings
-from logctl.services.sql.admin.query_reads import UNASSIGNED, query_conditions
-from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights
-from logctl.services.sql.admin.registry_schemas import registry_schemas
-from logctl.services.sql.admin.replacement import Replacements
-from logctl.services.sql.admin.sample_checks import SampleChecks
-from logctl.services.sql.admin.schema_checks import (
+from logctl.services.sql.admin.definitions.sample_checks import SampleChecks
+from logctl.services.sql.admin.definitions.schema_checks import (
     precision_warnings,
     refuse_union_structs,
     type_lookup,
     with_input_precision,
 )
-from logctl.services.sql.admin.topic_settings import (
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.definitions.topic_settings import (
     KEPT_UPDATES,
     alter_command,
     result_settings,
     retention_difference,
     topic_settings,
 )
-from logctl.services.sql.admin.writer_checks import upstream_queries
+from logctl.services.sql.admin.queries.reads import UNASSIGNED, query_conditions
+from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights
+from logctl.services.sql.admin.queries.writer_checks import upstream_queries
+from logctl.services.sql.admin.registry_schemas import registry_schemas
 from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, former_rules, replanned
@@ -273,7 +273,7 @@ class _DefinitionDraft:
         names = (*statement.select.input_names, *([statement.name] if isinstance(statement, InsertSelect) else ()))
         plan = plan_query(statement, {name: find_relation(self._definitions, name) for name in names})
         if entry.options.engine == "flink":
-            from logctl.services.sql.admin.flink_jobs import check_plan
+            from logctl.services.sql.admin.flink.jobs import check_plan
 
             self._warnings += check_plan(plan, entry.options)
         else:
@@ -509,7 +509,7 @@ def _difference(topic: str, shape: Sequence[int | None], properties: WithPropert
 
 
 def _with_flink_partitions(plan: QueryPlan, properties: WithProperties) -> WithProperties:
-    from logctl.services.sql.admin.flink_jobs import required_partitions
+    from logctl.services.sql.admin.flink.jobs import required_partitions
 
     required = required_partitions(plan)
     if required is not None and properties.partitions not in (None, required):

@@ -15,8 +15,8 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.services.sql.admin.definition_rules import DefinitionEdit, label
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.rules import DefinitionEdit, label
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.continuous.plan import RelationKind, SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, query_document
 
@@ -220,7 +220,7 @@ def observe_queries(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def observe_jobs(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    from logctl.services.sql.admin.flink_jobs import list_jobs
+    from logctl.services.sql.admin.flink.jobs import list_jobs
 
     jobs = list_jobs(session)
     return ObservedStates({name: _RUNNING for name in names if name in jobs and not jobs[name].has_ended}, {})

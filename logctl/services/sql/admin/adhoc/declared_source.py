@@ -10,10 +10,9 @@ import numpy as np
 
 from logctl.admin.records.masks import MASK
 from logctl.admin.wording import counted
-from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
-from logctl.services.sql.admin.masking import MASKED_WHOLE_REASON
-from logctl.services.sql.admin.pull import chunks_with_keys, wanted_keys
-from logctl.services.sql.admin.topic_source import (
+from logctl.services.sql.admin.adhoc.pull import chunks_with_keys, wanted_keys
+from logctl.services.sql.admin.adhoc.reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
+from logctl.services.sql.admin.adhoc.topic_source import (
     SourcePlan,
     columns_hint,
     offset_count,
@@ -21,6 +20,7 @@ from logctl.services.sql.admin.topic_source import (
     unreadable_failure,
     unreadable_notice,
 )
+from logctl.services.sql.admin.masking import MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.adhoc.split_keys import SplitKeys
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed

@@ -29,10 +29,10 @@ from logctl.client.positions import END
 from logctl.client.producing.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.producing.transactions import DEFAULT_TIMEOUT_MS
 from logctl.common.errors import AccessDenied, OperationFailed, StalePlan
-from logctl.services.sql.admin.definition_plans import QUERY
-from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
-from logctl.services.sql.admin.new_queries import existing_topic, refuse_reserved_topic
-from logctl.services.sql.admin.query_rights import lacks_operation, refuse_author_without_rights
+from logctl.services.sql.admin.definitions.new_queries import existing_topic, refuse_reserved_topic
+from logctl.services.sql.admin.definitions.plans import QUERY
+from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
+from logctl.services.sql.admin.queries.rights import lacks_operation, refuse_author_without_rights
 from logctl.services.sql.model.definitions import QueryDefinition, query_document, query_from
 from logctl.services.sql.model.status import STALE_AFTER_MS, query_group
 

@@ -17,7 +17,7 @@ import duckdb
 import numpy as np
 from numpy.typing import NDArray
 
-from logctl.services.sql.admin.adhoc_reads import TopicSpans
+from logctl.services.sql.admin.adhoc.reads import TopicSpans
 from logctl.services.sql.model.adhoc.pushdown import comparisons
 from logctl.services.sql.model.adhoc.syntax import TableReference
 from logctl.services.sql.model.adhoc.syntax_trees import SyntaxNode, expression_sql

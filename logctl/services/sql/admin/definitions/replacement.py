@@ -15,18 +15,18 @@ from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.admin import new_queries
-from logctl.services.sql.admin.definition_plans import edit_plan, stop_plans
-from logctl.services.sql.admin.definition_rules import (
+from logctl.services.sql.admin.definitions import new_queries
+from logctl.services.sql.admin.definitions.plans import edit_plan, stop_plans
+from logctl.services.sql.admin.definitions.result_deletion import deletion_plan, rights_plan
+from logctl.services.sql.admin.definitions.rules import (
     DefinitionEdit,
     apply_edit,
     label,
     refuse_unreadable,
     refuse_users,
 )
-from logctl.services.sql.admin.query_rights import revoke_plan
+from logctl.services.sql.admin.queries.rights import revoke_plan
 from logctl.services.sql.admin.registry_schemas import registry_schemas
-from logctl.services.sql.admin.result_deletion import deletion_plan, rights_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.evolution import continued_query

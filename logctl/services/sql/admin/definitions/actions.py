@@ -14,23 +14,23 @@ from logctl.client.positions import list_offsets
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import check_write_rights
 from logctl.common.errors import DeadlineExceeded, LogctlError, StalePlan, Unreachable
-from logctl.services.sql.admin.definition_plans import (
+from logctl.services.sql.admin.definitions.plans import (
     FLINK_JOB,
     QUERY,
     QueryArguments,
     StopJobArguments,
     relation_resource,
 )
-from logctl.services.sql.admin.definition_rules import (
+from logctl.services.sql.admin.definitions.result_deletion import CheckRightsArguments, check_rights, delete_results
+from logctl.services.sql.admin.definitions.rules import (
     DefinitionEdit,
     DefinitionRecord,
     EditArguments,
     apply_edit,
     label,
 )
-from logctl.services.sql.admin.definition_store import WRITER_ID, read_definitions, update_definitions
-from logctl.services.sql.admin.query_rights import refuse_author_without_rights, revoke_unused
-from logctl.services.sql.admin.result_deletion import CheckRightsArguments, check_rights, delete_results
+from logctl.services.sql.admin.definitions.store import WRITER_ID, read_definitions, update_definitions
+from logctl.services.sql.admin.queries.rights import refuse_author_without_rights, revoke_unused
 from logctl.services.sql.model.definitions import (
     DEFINITIONS_TOPIC,
     QueryDefinition,
@@ -151,7 +151,7 @@ def _set_paused(is_paused: bool, session: Session, arguments: QueryArguments, dr
 
 
 def _submit_job(session: Session, arguments: QueryArguments, dry: bool) -> Outcomes:
-    from logctl.services.sql.admin.flink_jobs import stop_query, submit_query
+    from logctl.services.sql.admin.flink.jobs import stop_query, submit_query
 
     cluster, deadline = session.cluster, session.deadline
     query_id = str(arguments["id"])
@@ -170,7 +170,7 @@ def _submit_job(session: Session, arguments: QueryArguments, dry: bool) -> Outco
 
 
 def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outcomes:
-    from logctl.services.sql.admin.flink_jobs import stop_query
+    from logctl.services.sql.admin.flink.jobs import stop_query
 
     query = query_from(arguments["query"])
     if dry:

@@ -13,7 +13,7 @@ from typing import Final
 import duckdb
 
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.admin.definition_rules import label
+from logctl.services.sql.admin.definitions.rules import label
 from logctl.services.sql.model.adhoc.topic_fields import FieldColumn
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.database import quote_name

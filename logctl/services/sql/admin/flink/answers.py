@@ -12,9 +12,9 @@ from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, Declined, OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.services.sql.admin.flink_gateway import LEAST_STATEMENT_S, FlinkOperation, FlinkSession, gateway_of
-from logctl.services.sql.admin.flink_inputs import flink_connection, sampled_reading, topic_ranges
-from logctl.services.sql.admin.flink_topics import CurrentTopics
+from logctl.services.sql.admin.flink.gateway import LEAST_STATEMENT_S, FlinkOperation, FlinkSession, gateway_of
+from logctl.services.sql.admin.flink.inputs import flink_connection, sampled_reading, topic_ranges
+from logctl.services.sql.admin.flink.topics import CurrentTopics
 from logctl.services.sql.admin.masking import masking_rules
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlRelation
 from logctl.services.sql.model.flink.adhoc_query import RECORD_COLUMNS, UNREAD_COLUMNS, AdhocInput, FlinkAdhocQuery
@@ -67,7 +67,7 @@ def adhoc_answer(
 
 
 def _adhoc_input(session: Session, name: str, relation: SqlRelation | None, options: SqlOptions) -> AdhocInput:
-    from logctl.services.sql.admin.adhoc_query import columns_of
+    from logctl.services.sql.admin.adhoc.query import columns_of
 
     held = topic_ranges(session.cluster, name if relation is None else relation.topic, session.deadline)
     ends = {number: span.end for (_, number), span in held.items()}

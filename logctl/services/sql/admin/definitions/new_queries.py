@@ -16,9 +16,9 @@ from logctl.client.names import unknown_topics
 from logctl.client.positions import ranges
 from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_store import has_earlier_reporter, read_statuses
+from logctl.services.sql.admin.definitions.store import has_earlier_reporter, read_statuses
 from logctl.services.sql.admin.masking import masking_rules
-from logctl.services.sql.admin.query_reads import START_SERVICE, describe_election
+from logctl.services.sql.admin.queries.reads import START_SERVICE, describe_election
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.ksql.rules import QUERY_VERSION

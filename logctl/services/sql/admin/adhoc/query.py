@@ -21,11 +21,11 @@ import duckdb
 from logctl.admin.contexts.session import Session
 from logctl.client.consuming.read_errors import OffsetsGone
 from logctl.common.errors import AccessDenied, NotFound, OperationFailed, UsageError
-from logctl.services.sql.admin.adhoc_reads import AdhocReads
+from logctl.services.sql.admin.adhoc.declared_names import DeclaredNames
+from logctl.services.sql.admin.adhoc.pull_attempts import ROW_FAILURES, PullAttempts, with_common_conditions
+from logctl.services.sql.admin.adhoc.reads import AdhocReads
+from logctl.services.sql.admin.adhoc.topic_source import AdhocSource, ColumnsChanged, TopicSource
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.services.sql.admin.declared_names import DeclaredNames
-from logctl.services.sql.admin.pull_attempts import ROW_FAILURES, PullAttempts, with_common_conditions
-from logctl.services.sql.admin.topic_source import AdhocSource, ColumnsChanged, TopicSource
 from logctl.services.sql.model.adhoc.added_functions import function_definitions
 from logctl.services.sql.model.adhoc.failures import adhoc_failure, quoting_hints
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
@@ -132,7 +132,7 @@ def _sources(
             continue
         table = with_common_conditions(table) if any(relations.values()) else table
         if declared and (relation := relations.get(table.start)) is not None:
-            from logctl.services.sql.admin.declared_source import DeclaredSource
+            from logctl.services.sql.admin.adhoc.declared_source import DeclaredSource
 
             hashed_partitions = declared.hashed_partitions(relation)
             sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax, hashed_partitions)
@@ -231,7 +231,7 @@ def _hidden_topics(reads: AdhocReads, syntax: AdhocSyntax, declared: DeclaredNam
 
 def _ksql_differences(pull: PullAttempts, sources: dict[int, AdhocSource]) -> list[str]:
     """Return the rules of KSQL that may have affected the result."""
-    from logctl.services.sql.admin.declared_source import DeclaredSource
+    from logctl.services.sql.admin.adhoc.declared_source import DeclaredSource
 
     scanned = [source for source in sources.values() if isinstance(source, DeclaredSource)]
     reasons = [f"KSQL's meaning holds for {', '.join(pull.ksql_names)}"] if pull.ksql_names else []
@@ -250,7 +250,7 @@ def _compare_with_topics(
     reasons: list[str],
 ) -> None:
     """Add a notice if the statement has another answer for the hidden topics. Raises OperationFailed if strict."""
-    from logctl.services.sql.admin.hidden_topics import (
+    from logctl.services.sql.admin.adhoc.hidden_topics import (
         changed_answer,
         has_same_rows,
         names_declared_column,

@@ -13,9 +13,10 @@ from logctl.admin.topics.changes import DeleteTopics
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.services.sql.admin import new_queries
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_plans import (
+from logctl.services.sql.admin.definitions import new_queries
+from logctl.services.sql.admin.definitions.new_queries import QueryStart
+from logctl.services.sql.admin.definitions.plans import (
     PlannedStatement,
     edit_plan,
     pause_plan,
@@ -23,11 +24,10 @@ from logctl.services.sql.admin.definition_plans import (
     stop_plans,
     submit_plan,
 )
-from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
-from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
-from logctl.services.sql.admin.new_queries import QueryStart
-from logctl.services.sql.admin.query_positions import committed_offsets, kept_sink_partitions
-from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights, revoke_plan
+from logctl.services.sql.admin.definitions.rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
+from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
+from logctl.services.sql.admin.queries.positions import committed_offsets, kept_sink_partitions
+from logctl.services.sql.admin.queries.rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement

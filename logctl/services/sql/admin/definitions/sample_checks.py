@@ -20,9 +20,9 @@ from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import now_ms
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, Unreachable
-from logctl.services.sql.admin.adhoc_reads import AdhocReads, RecordParts, sample_spans
+from logctl.services.sql.admin.adhoc.reads import AdhocReads, RecordParts, sample_spans
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_rules import label
+from logctl.services.sql.admin.definitions.rules import label
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name

@@ -14,9 +14,9 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.services.sql.admin.answer import OutdatedRelation, SqlOptions
-from logctl.services.sql.admin.query_drops import dropped_count, drops_text, with_committed_counts
-from logctl.services.sql.admin.query_positions import QueryPosition, checkpoint_text, query_positions
-from logctl.services.sql.admin.query_reads import QueryCondition, query_conditions
+from logctl.services.sql.admin.queries.drops import dropped_count, drops_text, with_committed_counts
+from logctl.services.sql.admin.queries.positions import QueryPosition, checkpoint_text, query_positions
+from logctl.services.sql.admin.queries.reads import QueryCondition, query_conditions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.status import QueryStatus

@@ -30,7 +30,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Declined, OperationFailed
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.admin.service_rights import (
     SERVICE_PRINCIPAL,
     SERVICE_USER,

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 
 from logctl.common.errors import AccessDenied
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.definition_rules import label, refuse_unreadable
-from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.definitions.rules import label, refuse_unreadable
+from logctl.services.sql.admin.definitions.store import read_definitions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, RELATION_PREFIX, QueryDefinition, SqlDefinitions
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.services.sql.admin.writer_checks import WriterChecks
+    from logctl.services.sql.admin.queries.writer_checks import WriterChecks
 
 
 class DeclaredNames:
@@ -37,7 +37,7 @@ class DeclaredNames:
 
     @cached_property
     def _writers(self) -> WriterChecks:
-        from logctl.services.sql.admin.writer_checks import WriterChecks
+        from logctl.services.sql.admin.queries.writer_checks import WriterChecks
 
         return WriterChecks(self._session, self._options)
 
@@ -64,7 +64,7 @@ class DeclaredNames:
             self.notices[f"{unknown}, because its definition cannot be read: {reason}"] = None
         sources = [relation]
         if self._writers_of(relation):
-            from logctl.services.sql.admin.writer_checks import upstream_queries
+            from logctl.services.sql.admin.queries.writer_checks import upstream_queries
 
             queries = upstream_queries(self._definitions.queries.values(), relation.topic)
             self.notices |= dict.fromkeys(self._writers.notices(relation, queries))

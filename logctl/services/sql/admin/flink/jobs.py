@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
-from logctl.services.sql.admin.definition_store import read_definitions
-from logctl.services.sql.admin.flink_gateway import LEAST_STATEMENT_S, FlinkSession, gateway_of
+from logctl.services.sql.admin.definitions.store import read_definitions
+from logctl.services.sql.admin.flink.gateway import LEAST_STATEMENT_S, FlinkSession, gateway_of
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, plan_of
 
@@ -69,7 +69,7 @@ def required_partitions(plan: QueryPlan) -> int | None:
 def submit_query(session: Session, query: QueryDefinition) -> FlinkJob:
     """Start the query's job, unless it runs, and wait for its first checkpoint. The sink's topic must exist. A job that
     fails before that is stopped."""
-    from logctl.services.sql.admin.flink_inputs import flink_connection
+    from logctl.services.sql.admin.flink.inputs import flink_connection
     from logctl.services.sql.model.flink.queries import insert_program
 
     cluster, deadline = session.cluster, session.deadline
@@ -89,7 +89,7 @@ def submit_query(session: Session, query: QueryDefinition) -> FlinkJob:
 
 
 def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> dict[str, TopicReading]:
-    from logctl.services.sql.admin.flink_inputs import sampled_reading, topic_ranges
+    from logctl.services.sql.admin.flink.inputs import sampled_reading, topic_ranges
 
     readings = {}
     for topic in query.input_topics:

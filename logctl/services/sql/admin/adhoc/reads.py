@@ -25,8 +25,8 @@ from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import refusal
 from logctl.common.errors import Cancelled, NotFound, OperationFailed
+from logctl.services.sql.admin.adhoc.file_schemas import FileSchemas, with_prefix
 from logctl.services.sql.admin.answer import SqlOptions
-from logctl.services.sql.admin.file_schemas import FileSchemas, with_prefix
 from logctl.services.sql.admin.masking import chunk_masker, masking_rules
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.schemas import FILE_PREFIXES, MaskedSchemas, SqlSchemas

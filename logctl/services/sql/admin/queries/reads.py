@@ -15,11 +15,11 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, report_patterns
-from logctl.services.sql.admin.definition_rules import find_queries, unreadable_hint
-from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
-from logctl.services.sql.admin.flink_topics import CurrentTopics
-from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
-from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
+from logctl.services.sql.admin.definitions.rules import find_queries, unreadable_hint
+from logctl.services.sql.admin.definitions.store import read_definitions, read_statuses
+from logctl.services.sql.admin.flink.topics import CurrentTopics
+from logctl.services.sql.admin.queries.listing import DescribedQuery, ListedQueryPosition
+from logctl.services.sql.admin.queries.positions import QueryPosition, query_positions
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, former_rules, plan_of
 from logctl.services.sql.model.status import (
     EARLIER_SERVICE,
@@ -32,7 +32,7 @@ from logctl.services.sql.model.status import (
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.services.sql.admin.flink_jobs import FlinkJob
+    from logctl.services.sql.admin.flink.jobs import FlinkJob
 
 START_SERVICE: Final = "start the SQL service with `logctl sql run`"
 UNASSIGNED: Final = "unassigned"
@@ -69,7 +69,7 @@ def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> di
         except AccessDenied as error:
             conditions |= {query.id: _unknown(error) for query in of_service}
     if of_flink := [query for query in queries if query.engine == "flink"]:
-        from logctl.services.sql.admin.flink_jobs import list_jobs
+        from logctl.services.sql.admin.flink.jobs import list_jobs
 
         try:
             jobs = list_jobs(session.until(deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))), is_patient=False)

@@ -9,7 +9,7 @@ import duckdb
 import numpy as np
 
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans, sample_spans
+from logctl.services.sql.admin.adhoc.reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans, sample_spans
 from logctl.services.sql.admin.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
 from logctl.services.sql.model.adhoc.split_keys import SplitKeys

@@ -29,8 +29,8 @@ class ApplyStatements(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         require_sql_packages()
-        from logctl.services.sql.admin.control import DropRelation
-        from logctl.services.sql.admin.create import CreateDefinitions, CreateStatement, Creation
+        from logctl.services.sql.admin.definitions.control import DropRelation
+        from logctl.services.sql.admin.definitions.create import CreateDefinitions, CreateStatement, Creation
         from logctl.services.sql.model.ksql.parsing import parse_statement
         from logctl.services.sql.model.ksql.statements import DropStatement, SetProperty
 

@@ -1,0 +1,1 @@
+"""Ad-hoc and pull queries over the topics of a cluster."""

@@ -1,0 +1,1 @@
+"""Queries on Apache Flink, through its SQL gateway."""

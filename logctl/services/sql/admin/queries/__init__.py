@@ -1,0 +1,1 @@
+"""Running continuous queries: their state, positions, dropped records and rights."""
