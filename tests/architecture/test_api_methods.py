@@ -1,6 +1,6 @@
 """The generated methods of the Python API are those of the catalogue."""
 
-from support.generators.api_methods import PACKAGE, modules
+from tools.api_methods import PACKAGE, modules
 
 
 def test_the_generated_modules_are_current() -> None:

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.generators.cli_page import commands
 from support.manual import blocks
 
 from logctl.admin.command_nesting import nested
+from tools.cli_page import commands
 
 BEHAVIOUR_TESTS = Path(__file__).parents[1] / "interop" / "behaviour"
 OF_THIS_MACHINE = "it is about nodes and files of this machine: "

@@ -19,7 +19,6 @@ from typing import Any, NamedTuple
 
 import pytest
 from support.fakes.scripted import ScriptedCluster
-from support.generators.cli_page import whole_app
 
 from logctl.admin.command_nesting import unnested
 from logctl.cli.main import main
@@ -30,6 +29,7 @@ from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateResponse
 from logctl.wire.messages.sasl_handshake import SaslHandshakeResponse
+from tools.cli_page import whole_app
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ import shlex
 from functools import cache
 
 import jsonschema
-from support.generators import completion_tree
-from support.generators.cli_page import INDEX, PAGES, SCHEMAS, Command, commands, index, pages, schemas
 
 from logctl.cli.completion.complete import TREE, locate
+from tools import completion_tree
+from tools.cli_page import INDEX, PAGES, SCHEMAS, Command, commands, index, pages, schemas
 
 GENERATE = "generate it again: .ci/generate"
 COMMANDS = commands()

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 from support.command_parser import parse
-from support.generators.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
+
+from tools.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/apache-scripts.md").read_text(encoding="utf-8")
 SECTIONS = {

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from support.generators.page_tables import DOCS, current_text, pages_with_tables
+
+from tools.page_tables import DOCS, current_text, pages_with_tables
 
 
 @pytest.mark.parametrize("page", pages_with_tables(), ids=lambda page: str(page.relative_to(DOCS)))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from support.generators.protocol_page import page
+from tools.protocol_page import page
 
 PAGE = Path(__file__).parents[2] / "docs/reference/protocol.md"
 

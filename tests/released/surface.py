@@ -228,7 +228,7 @@ def _playbook_language() -> dict[str, Any]:
     try:
         schema = _module("admin.playbooks.schema").playbook_schema()
     except LookupError:
-        generator = Path(__file__).parents[1] / "support/generators/playbook_schema.py"
+        generator = Path(__file__).parents[2] / "tools/playbook_schema.py"
         schema = runpy.run_path(str(generator))["playbook_schema"]()
     step = schema["$defs"]["step"]
     kinds = _module("admin.playbooks.reader").STEP_KINDS

@@ -14,12 +14,12 @@ import jsonschema
 import pytest
 from support.clusters.node import running_node
 from support.fixtures.cli import command, environment
-from support.generators import cli_page
 from support.killed_commands import CommandResult, Kill, KillableCommands
 
 from logctl.admin.changes.executor import action_named
 from logctl.admin.changes.registry import changes
 from logctl.cli.shell.plan_commands import actions_of
+from tools import cli_page
 
 
 class Shell:

@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 from support.clusters.engine_matrix import APACHE, OURS, MatrixCluster, only
 from support.command_runner import run_command
-from support.generators.cli_page import Command, commands, replaced_commands
+
+from tools.cli_page import Command, commands, replaced_commands
 
 ODD = (
     (),

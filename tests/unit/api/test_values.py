@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from support.generators.api_methods import entries
 
 from logctl import api
 from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entries_of, nouns
 from logctl.api.values import catalogue_arguments, parameters_of, python_name
+from tools.api_methods import entries
 
 UNCONNECTED = api.Connection(None)
 

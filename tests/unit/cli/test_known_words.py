@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from support.generators.cli_page import whole_app
 from typer.core import TyperCommand
 
 from logctl import __version__
@@ -15,6 +14,7 @@ from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import answer
 from logctl.cli.known_words import KNOWN_WORDS, Advice
 from logctl.cli.main import main
+from tools.cli_page import whole_app
 
 Parse = Callable[[str], tuple[list[str], dict[str, Any]]]
 

@@ -14,7 +14,6 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_typ
 import jsonschema
 import pytest
 import yaml
-from support.generators.cli_page import whole_app
 
 from logctl.admin.listings.listing import Listing
 from logctl.admin.listings.schema import schema_of
@@ -22,6 +21,7 @@ from logctl.admin.listings.units import time_text
 from logctl.cli.shell import output, streams
 from logctl.cli.shell.output import Format, Layout, laid_out, lay_out
 from logctl.cli.shell.streams import OutputLost
+from tools.cli_page import whole_app
 
 DERIVED = {
     ".name": "put together from other fields, or the name that CSV begins with",

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
-from support.generators.pictures import replayed
+from support.replayed import replayed
 from support.waiting import wait_until
 
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from support.generators.pictures import replayed
+from support.replayed import replayed
 
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings

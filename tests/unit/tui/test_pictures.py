@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 from rich.cells import cell_len
-from support.generators.pictures import replayed
+from support.replayed import replayed
 
 from logctl.tui.widgets.styled import BLOCKS
 

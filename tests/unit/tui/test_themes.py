@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import pytest
 from rich.color import Color
-from support.generators.pictures import replayed
+from support.replayed import replayed
 
 from logctl.tui.terminal.background import AnswerFilter
 from logctl.tui.themes import follow_background

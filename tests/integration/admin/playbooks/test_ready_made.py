@@ -12,11 +12,11 @@ import yaml
 from confluent_kafka import Producer
 from support.clusters.node import running_node
 from support.fixtures.playbooks import PlaybookShell
-from support.generators.playbook_schema import playbook_schema
 
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import COMMON_FIELDS, read_file
+from tools.playbook_schema import playbook_schema
 
 FILES = sorted(ready_made_folder().glob("*.yaml"))
 

@@ -17,7 +17,7 @@ from logctl.admin.playbooks.listings import ListedPlaybook, PlaybookRunItem
 from logctl.api import exports
 from logctl.api.values import DURATIONS, parameters_of, python_name
 
-PACKAGE = Path(__file__).parents[3] / "logctl/api"
+PACKAGE = Path(__file__).parents[1] / "logctl/api"
 _NOTICE = "Generated from the catalogue by `.ci/generate`."
 _TEXTS = {
     **dict.fromkeys(DURATIONS, "Duration"),

@@ -6,12 +6,11 @@ import inspect
 import re
 from collections.abc import Callable
 
-from support.generators.api_methods import entries
-
 from logctl import api
 from logctl.admin.changes.registry import is_noun
 from logctl.admin.command_nesting import nested
 from logctl.api.values import python_name
+from tools.api_methods import entries
 
 
 def _signature(name: str, function: Callable) -> str:

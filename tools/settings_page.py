@@ -1,6 +1,6 @@
 """Writes docs/reference/settings.md: the settings that a node acts on, read from the catalogues that check them.
 
-PYTHONPATH=tests python tests/support/generators/settings_page.py
+python -m tools.settings_page
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from logctl.engine.config.settings import CLUSTER_DEFAULTS
 from logctl.engine.controller import group_configs, topic_configs
 from logctl.engine.controller.config_types import ConfigDefinition
 
-PAGE = Path(__file__).parents[3] / "docs/reference/settings.md"
+PAGE = Path(__file__).parents[1] / "docs/reference/settings.md"
 
 _HEAD = """\
 # Settings
 
 A node takes the settings of Apache Kafka 4.4 under the same names, and checks their values as Apache Kafka does. This
 page lists the settings that a node acts on, and those that it accepts without effect. It is generated from the
-catalogues of the engine by `tests/support/generators/settings_page.py`; a test checks that it is current.
+catalogues of the engine by `tools/settings_page.py`; a test checks that it is current.
 
 ## How to set them
 

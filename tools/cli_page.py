@@ -1,7 +1,7 @@
 """Writes what is generated from the commands: docs/reference/cli.md, a page for each noun, docs/schemas/ and the
 tree that completion reads. Run as a program it writes docs/reference/settings.md too.
 
-    PYTHONPATH=tests python tests/support/generators/cli_page.py
+    python -m tools.cli_page
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ from statistics import mode
 from typing import Any, NamedTuple
 
 import typer
-from support.generators import completion_tree, page_tables, settings_page
 
 from logctl.admin.command_nesting import PARENTS, nested, unnested
 from logctl.admin.listings.schema import schema_of
@@ -24,8 +23,9 @@ from logctl.cli.completion.complete import TREE
 from logctl.cli.known_words import KNOWN_WORDS
 from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
+from tools import completion_tree, page_tables, settings_page
 
-DOCS = Path(__file__).parents[3] / "docs"
+DOCS = Path(__file__).parents[1] / "docs"
 INDEX = DOCS / "reference" / "cli.md"
 PAGES = DOCS / "reference" / "cli"
 SCHEMAS = DOCS / "schemas"
@@ -33,7 +33,7 @@ SCHEMAS = DOCS / "schemas"
 _HEAD = """\
 # Commands
 
-Generated from the help of the commands by `tests/support/generators/cli_page.py`; a test checks that it is current.
+Generated from the help of the commands by `tools/cli_page.py`; a test checks that it is current.
 `logctl NOUN VERB --help` prints the same.
 [Apache's scripts](apache-scripts.md) lists the command for each script of Apache Kafka.
 
@@ -203,7 +203,7 @@ def _below(group: Any, path: tuple[str, ...]) -> Iterator[Command]:
 
 def schemas() -> dict[str, str]:
     """File name -> the JSON schema of what that command prints with -o json, and that of a playbook's file."""
-    from support.generators.playbook_schema import playbook_schema
+    from tools.playbook_schema import playbook_schema
 
     return {"playbook.json": json.dumps(playbook_schema(), indent=2) + "\n"} | {
         one.schema_file: json.dumps(schema_of(one.listing), indent=2) + "\n"

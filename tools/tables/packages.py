@@ -6,7 +6,7 @@ import ast
 import re
 from pathlib import Path
 
-PACKAGE = Path(__file__).parents[4] / "logctl"
+PACKAGE = Path(__file__).parents[2] / "logctl"
 
 
 def folders() -> str:

@@ -10,7 +10,7 @@ import re
 from importlib import import_module
 from pathlib import Path
 
-DOCS = Path(__file__).parents[3] / "docs"
+DOCS = Path(__file__).parents[1] / "docs"
 _TABLE = re.compile(r"(?s)(<!-- generated: (\w+)\.(\w+) -->\n).*?(<!-- end of generated -->)")
 
 
@@ -23,7 +23,7 @@ def current_text(page: Path) -> str:
 
     def fill(table: re.Match[str]) -> str:
         start, module, function, end = table.groups()
-        return f"{start}\n{getattr(import_module(f'support.generators.tables.{module}'), function)()}\n{end}"
+        return f"{start}\n{getattr(import_module(f'tools.tables.{module}'), function)()}\n{end}"
 
     return _TABLE.sub(fill, page.read_text(encoding="utf-8"))
 

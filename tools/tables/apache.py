@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from importlib import import_module
 
-from support.generators.apache_options import OPTIONS
-
 from logctl.cli.apache.options import table_of
 from logctl.cli.apache.start import SCRIPTS
+from tools.apache_options import OPTIONS
 
 
 def _options(names: Iterable[str]) -> str:

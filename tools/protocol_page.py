@@ -1,6 +1,6 @@
 """Writes docs/reference/protocol.md: what a node serves of the Kafka protocol, read from the headers of its handlers.
 
-python tests/support/generators/protocol_page.py > docs/reference/protocol.md
+python -m tools.protocol_page > docs/reference/protocol.md
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _HEAD = """\
 # Protocol: the APIs that a node serves
 
 Generated from the docstrings of the request handlers (`logctl/engine/broker/handlers/`) by
-`tests/support/generators/protocol_page.py`; a test checks that it is current. Versions are those of Apache Kafka 4.4.
+`tools/protocol_page.py`; a test checks that it is current. Versions are those of Apache Kafka 4.4.
 An API that is not listed is not advertised.
 A request for it, or for a version outside the range, closes the connection, as in
 Apache Kafka. *Advertised* is wider than *answered* where old clients infer features from the lowest version.
