@@ -41,3 +41,8 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run ${{ matrix.stage }}
+
+  newest-python:
+    uses: ./.github/workflows/newest.yml
+    with:
+      constraints: .ci/constraints.txt

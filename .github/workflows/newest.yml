@@ -1,0 +1,30 @@
+# The quick set on the newest Python. The weekly run has no constraints, because users get the newest dependencies.
+name: Newest versions
+
+on:
+  schedule:
+    - cron: "17 4 * * 1"
+  workflow_call:
+    inputs:
+      constraints:
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  quick:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v5
+        with:
+          python-version: 3.x
+          check-latest: true
+      - run: python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/pytest
+        env:
+          PIP_CONSTRAINT: ${{ inputs.constraints }}
