@@ -20,9 +20,9 @@ from support.clusters.node import running_node  # noqa: E402
 from support.command_runner import run_command  # noqa: E402
 
 from logctl.admin.acls.acls import granting, revoking  # noqa: E402
+from logctl.admin.acls.consequences import of_acls  # noqa: E402
 from logctl.admin.acls.rules import Rule, entry_of  # noqa: E402
 from logctl.admin.changes.operation import Plan  # noqa: E402
-from logctl.admin.consequences.acls import of_acls  # noqa: E402
 from logctl.admin.contexts.session import ClusterTarget, open_session  # noqa: E402
 from logctl.client.admin.acls import create_acls  # noqa: E402
 from logctl.engine.config.authorizer_settings import STANDARD  # noqa: E402

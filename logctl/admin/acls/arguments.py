@@ -14,7 +14,8 @@ from logctl.admin.acls.rules import (
     check_principal,
     word_from,
 )
-from logctl.admin.acls.unmatchable import acl_mismatches, refuse_certain
+from logctl.admin.acls.unmatchable import acl_mismatches
+from logctl.admin.name_mismatch import refuse_certain
 from logctl.common.errors import UsageError
 from logctl.wire.addresses import java_spelling
 

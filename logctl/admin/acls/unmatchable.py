@@ -1,38 +1,15 @@
-"""Names in ACLs and quotas that a cluster stores, but that match no client or resource.
-
-A command refuses such a name where it is certainly a mistake. Files and Apache's scripts store the name as written,
-with a warning, and whatever is stored can be removed.
-"""
+"""Finds the names in an ACL that match no client or resource."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple
 
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Rule
+from logctl.admin.name_mismatch import NameMismatch, subject_mismatch
 from logctl.client.names import legal
-from logctl.common.errors import UsageError
 from logctl.security.distinguished_name import brokers_spelling
-from logctl.security.quotas import IP, USER, user_of
+from logctl.security.quotas import user_of
 from logctl.wire.addresses import java_spelling, network_of
-
-
-class NameMismatch(NamedTuple):
-    """Why a name misses what it seems to name, and what to write instead. `is_certain`: no cluster matches the name."""
-
-    reason: str
-    hint: str = ""
-    is_certain: bool = False
-
-    def __str__(self) -> str:
-        return f"{self.reason}: {self.hint}" if self.hint else self.reason
-
-
-def refuse_certain(mismatches: Iterable[NameMismatch]) -> None:
-    """Raise UsageError for the first mismatch that is certain."""
-    for mismatch in mismatches:
-        if mismatch.is_certain:
-            raise UsageError(mismatch.reason, mismatch.hint)
 
 
 def acl_mismatches(rule: Rule) -> Iterator[NameMismatch]:
@@ -54,10 +31,6 @@ def principal_warnings(principals: Iterable[str]) -> tuple[str, ...]:
     return tuple(str(mismatch) for principal in principals for mismatch in _principal_mismatches(principal))
 
 
-def _subject_mismatch(spelling: str) -> NameMismatch:
-    return NameMismatch("brokers write a certificate's subject as in RFC 2253", f"write '{spelling}'")
-
-
 def _principal_mismatches(principal: str) -> Iterator[NameMismatch]:
     kind, _, name = principal.partition(":")
     if kind != "User" and kind.lower() == "user":
@@ -73,7 +46,7 @@ def _principal_mismatches(principal: str) -> Iterator[NameMismatch]:
     elif ",user:" in name.lower().replace(" ", ""):
         yield NameMismatch(f"{principal} is one principal, not a list", "name each principal separately", True)
     elif (spelling := brokers_spelling(name)) != name:
-        yield _subject_mismatch(f"User:{spelling}")
+        yield subject_mismatch(f"User:{spelling}")
     elif "*" in name and principal != ANYONE:
         yield NameMismatch(f"{principal} is the literal name of one user, not a pattern", f"every user is {ANYONE}")
 
@@ -94,27 +67,3 @@ def _resource_mismatches(rule: Rule) -> Iterator[NameMismatch]:
         yield NameMismatch(f"the resource of a user is named by its principal, not {name}", f"write User:{name}", True)
     elif kind in ("group", "transactional-id") and "," in name:
         yield NameMismatch(f"{name} is the name of one {kind}, not a list", f"name each {kind} separately")
-
-
-def quota_mismatches(parts: Iterable[tuple[str, str | None]]) -> Iterator[NameMismatch]:
-    """Yield why a quota for these (kind, name) pairs would miss the clients that it seems to name."""
-    for kind, name in parts:
-        if name is None:
-            continue
-        default = f"for a default quota, give --{kind.removesuffix('-id')}-defaults"
-        if kind == USER and name.lower().startswith("user:"):
-            reason = f"a quota for {name} does not limit the user {user_of(name)}"
-            yield NameMismatch(reason, f"write the name without '{name[:5]}'")
-        elif kind == USER and (spelling := brokers_spelling(name)) != name:
-            yield _subject_mismatch(spelling)
-        elif "*" in name:
-            reason = f"a quota treats {name} as the literal name of one {kind}, not as a pattern"
-            yield NameMismatch(reason, default, name == "*")
-        elif name == "<default>":
-            yield NameMismatch(f"this quota is for the {kind} that is literally named <default>", default)
-        elif "," in name and "=" not in name:  # the subject of a certificate has commas
-            yield NameMismatch(f"{name} is the name of one {kind}, not a list", f"set a quota for each {kind}")
-        elif name != name.strip():
-            yield NameMismatch(f"the {kind} {name!r} begins or ends with white space, which counts as part of the name")
-        elif kind == IP and "/" in name:
-            yield NameMismatch(f"a quota is for one IP address, not for the range {name}", default, True)

@@ -72,9 +72,9 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
 
     Without --user, the user is ANONYMOUS, as for every unauthenticated client. Only logctl nodes report usage.
     """
-    from logctl.admin.acls.unmatchable import quota_mismatches
     from logctl.admin.quotas.explanations import explain, names_of
     from logctl.admin.quotas.quotas import list_quotas
+    from logctl.admin.quotas.unmatchable import quota_mismatches
     from logctl.client.admin.quotas import quota_usage
 
     names = names_of(user, client, ip)
@@ -130,8 +130,9 @@ def set_(
 
     Replaces kafka-configs --alter --add-config.
     """
-    from logctl.admin.acls.unmatchable import quota_mismatches, refuse_certain
+    from logctl.admin.name_mismatch import refuse_certain
     from logctl.admin.quotas.quotas import ChangeQuota, parse_limit, parts_of, subject_of
+    from logctl.admin.quotas.unmatchable import quota_mismatches
 
     subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
     refuse_certain(quota_mismatches(subject.parts))

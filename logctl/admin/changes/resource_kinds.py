@@ -7,11 +7,6 @@ from typing import Final
 
 from logctl.admin.plugins import ResourceKind, plugins
 
-
-def _assessors(*names: str) -> tuple[str, ...]:
-    return tuple(f"logctl.admin.consequences.{name}" for name in names)
-
-
 _KAFKA: Final = (
     ResourceKind(
         "topic",
@@ -20,31 +15,29 @@ _KAFKA: Final = (
         check_aim="logctl.admin.topics.recreation:check_deleted_topics",
         consequences=(
             "logctl.admin.growth.preview:of_new_partitions",
-            *_assessors(
-                "service_topics:of_service_topics",
-                "service_topics:of_application_topics",
-                "dead_letters:of_dead_letters",
-                "deletions:of_deleted_topics",
-                "retention:of_retention",
-                "retention:of_unused_retention",
-                "retention:of_disabled_tiering",
-                "topics:of_new_topics",
-                "topics:of_unsupported_settings",
-                "topics:of_write_tolerance",
-                "topics:of_added_partitions",
-                "topics:of_batch_limit",
-                "compaction:of_compaction",
-            ),
+            "logctl.admin.consequences.service_topics:of_service_topics",
+            "logctl.admin.consequences.service_topics:of_application_topics",
+            "logctl.admin.consequences.dead_letters:of_dead_letters",
+            "logctl.admin.consequences.deletions:of_deleted_topics",
+            "logctl.admin.consequences.retention:of_retention",
+            "logctl.admin.consequences.retention:of_unused_retention",
+            "logctl.admin.consequences.retention:of_disabled_tiering",
+            "logctl.admin.consequences.topics:of_new_topics",
+            "logctl.admin.consequences.topics:of_unsupported_settings",
+            "logctl.admin.consequences.topics:of_write_tolerance",
+            "logctl.admin.consequences.topics:of_added_partitions",
+            "logctl.admin.consequences.topics:of_batch_limit",
+            "logctl.admin.consequences.compaction:of_compaction",
         ),
     ),
     ResourceKind(
         "config",
         "logctl.admin.configs.changes",
-        consequences=_assessors(
-            "dead_letters:of_dead_letters",
-            "delivery_limit:of_delivery_limit",
-            "inherited_settings:of_broker_settings",
-            "inherited_settings:of_defaults",
+        consequences=(
+            "logctl.admin.consequences.dead_letters:of_dead_letters",
+            "logctl.admin.consequences.delivery_limit:of_delivery_limit",
+            "logctl.admin.consequences.inherited_settings:of_broker_settings",
+            "logctl.admin.consequences.inherited_settings:of_defaults",
         ),
     ),
     ResourceKind(
@@ -52,21 +45,27 @@ _KAFKA: Final = (
         "logctl.admin.nodes.decommission",
         "logctl.admin.nodes.nodes:observe_brokers",
         shown_by="node list",
-        consequences=_assessors("nodes:of_departures"),
+        consequences=("logctl.admin.nodes.consequences:of_departures",),
     ),
     ResourceKind(
         "feature",
         "logctl.admin.nodes.features",
         "observe_features",
         shown_by="cluster features",
-        consequences=_assessors("features:of_features", "dead_letters:of_dead_letters"),
+        consequences=(
+            "logctl.admin.consequences.features:of_features",
+            "logctl.admin.consequences.dead_letters:of_dead_letters",
+        ),
     ),
     ResourceKind(
         "partition",
         "logctl.admin.topics.elections",
         "observe_partitions",
         shown_by="partition list",
-        consequences=_assessors("elections:of_preferred_elections", "elections:of_unclean_elections"),
+        consequences=(
+            "logctl.admin.consequences.elections:of_preferred_elections",
+            "logctl.admin.consequences.elections:of_unclean_elections",
+        ),
     ),
     ResourceKind("hidden-topics", observe="logctl.admin.topics.hidden:observe_hidden_topics"),
     ResourceKind(
@@ -74,8 +73,10 @@ _KAFKA: Final = (
         "logctl.admin.topics.delete_records",
         "observe_logs",
         shown_by="partition list",
-        consequences=_assessors(
-            "service_topics:of_service_topics", "service_topics:of_application_topics", "deletions:of_trimmed_logs"
+        consequences=(
+            "logctl.admin.consequences.service_topics:of_service_topics",
+            "logctl.admin.consequences.service_topics:of_application_topics",
+            "logctl.admin.consequences.deletions:of_trimmed_logs",
         ),
     ),
     ResourceKind(
@@ -83,7 +84,7 @@ _KAFKA: Final = (
         "logctl.admin.groups.changes",
         "observe_groups",
         shown_by="group describe",
-        consequences=_assessors("offsets:of_offsets"),
+        consequences=("logctl.admin.groups.consequences:of_offsets",),
         not_restored=("type",),
         check_aim="logctl.admin.groups.overwritten:check_offsets",
         contested_by="still-committing",
@@ -94,14 +95,14 @@ _KAFKA: Final = (
         "logctl.admin.groups.members",
         "observe_members",
         shown_by="group members",
-        consequences=_assessors("offsets:of_removed_members"),
+        consequences=("logctl.admin.groups.consequences:of_removed_members",),
     ),
     ResourceKind(
         "user",
         "logctl.admin.users.users",
         "observe_users",
         shown_by="user list",
-        consequences=_assessors("users:of_users"),
+        consequences=("logctl.admin.users.consequences:of_users",),
     ),
     ResourceKind("login-settings", observe="logctl.admin.users.users:observe_login_settings"),
     ResourceKind("security", "logctl.admin.nodes.securing", "observe_stages"),
@@ -110,7 +111,7 @@ _KAFKA: Final = (
         "logctl.admin.users.tokens",
         "observe_tokens",
         shown_by="token list",
-        consequences=_assessors("users:of_tokens"),
+        consequences=("logctl.admin.users.consequences:of_tokens",),
     ),
     ResourceKind("token-file", observe="logctl.admin.users.tokens:observe_token_files", shown_by="token list"),
     ResourceKind(
@@ -118,15 +119,15 @@ _KAFKA: Final = (
         "logctl.admin.acls.acls",
         "observe_acls",
         shown_by="acl list",
-        consequences=_assessors("acls:of_acls"),
-        check_aim="logctl.admin.consequences.acls:check_access",
+        consequences=("logctl.admin.acls.consequences:of_acls",),
+        check_aim="logctl.admin.acls.consequences:check_access",
     ),
     ResourceKind(
         "quota",
         "logctl.admin.quotas.quotas",
         "observe_quotas",
         shown_by="quota list",
-        consequences=_assessors("quotas:of_quotas"),
+        consequences=("logctl.admin.consequences.quotas:of_quotas",),
         check_aim="logctl.admin.consequences.quotas:check_quotas",
     ),
     ResourceKind("setting-names", observe="logctl.admin.configs.setting_names:observe_setting_names"),
@@ -135,7 +136,7 @@ _KAFKA: Final = (
         "logctl.admin.transactions.transactions",
         "observe_transactions",
         shown_by="txn list",
-        consequences=_assessors("transactions:of_ended_transactions"),
+        consequences=("logctl.admin.transactions.consequences:of_ended_transactions",),
     ),
     ResourceKind("open-transaction", observe="logctl.admin.transactions.transactions:observe_open"),
     ResourceKind("quorum", observe="logctl.admin.nodes.voters:observe_quorum"),
@@ -144,14 +145,14 @@ _KAFKA: Final = (
         "logctl.admin.nodes.voters",
         "observe_voters",
         shown_by="cluster quorum",
-        consequences=_assessors("nodes:of_voters"),
+        consequences=("logctl.admin.nodes.consequences:of_voters",),
     ),
     ResourceKind(
         "replicas",
         "logctl.admin.moves.wave_run",
         "logctl.admin.moves.reassignments:observe_replicas",
         shown_by="partition list",
-        consequences=_assessors("moves:of_moved_replicas"),
+        consequences=("logctl.admin.moves.consequences:of_moved_replicas",),
         preview_table="logctl.admin.moves.journalled:grid_table",
         check_stored_steps="logctl.admin.moves.destinations:refuse_stopped_destinations",
     ),
@@ -164,18 +165,23 @@ _KAFKA: Final = (
         "logctl.admin.moves.log_dir_moves",
         "observe_replica_dirs",
         shown_by="logdir describe",
-        consequences=_assessors("moves:of_log_dir_moves"),
+        consequences=("logctl.admin.moves.consequences:of_log_dir_moves",),
     ),
     ResourceKind(
-        "move", "logctl.admin.moves.cancel", "observe_move", consequences=_assessors("moves:of_cancelled_moves")
+        "move",
+        "logctl.admin.moves.cancel",
+        "observe_move",
+        consequences=("logctl.admin.moves.consequences:of_cancelled_moves",),
     ),
     ResourceKind(
         "compaction",
         "logctl.admin.compaction.compaction",
         "observe_compaction",
         temporary_settings="logctl.admin.compaction.cleaner_settings:TEMPORARY",
-        consequences=_assessors(
-            "compaction:of_triggered_size", "compaction:of_active_segments", "compaction:of_compaction"
+        consequences=(
+            "logctl.admin.consequences.compaction:of_triggered_size",
+            "logctl.admin.consequences.compaction:of_active_segments",
+            "logctl.admin.consequences.compaction:of_compaction",
         ),
     ),
     ResourceKind(
@@ -183,7 +189,10 @@ _KAFKA: Final = (
         "logctl.admin.tier.settings",
         "observe_tiers",
         shown_by="tier status",
-        consequences=_assessors("retention:of_retention", "retention:of_local_retention"),
+        consequences=(
+            "logctl.admin.consequences.retention:of_retention",
+            "logctl.admin.consequences.retention:of_local_retention",
+        ),
     ),
     ResourceKind("tier-stores", observe="logctl.admin.tier.settings:observe_stores"),
     ResourceKind(
@@ -191,34 +200,37 @@ _KAFKA: Final = (
         "logctl.admin.nodes.decommission",
         "observe_directories",
         shown_by="node status",
-        consequences=_assessors("nodes:of_departures"),
+        consequences=("logctl.admin.nodes.consequences:of_departures",),
     ),
     ResourceKind(
         "restart",
         "logctl.admin.nodes.restart",
         "observe_restarts",
         name_ends_at="@",
-        consequences=_assessors("nodes:of_restarts"),
+        consequences=("logctl.admin.nodes.consequences:of_restarts",),
     ),
     ResourceKind(
         "service",
         "logctl.admin.remote.services",
         "observe_services",
         name_ends_at="@",
-        consequences=_assessors("nodes:of_restarts"),
+        consequences=("logctl.admin.nodes.consequences:of_restarts",),
     ),
     ResourceKind(
         "engine",
         "logctl.admin.nodes.engine_switch",
         "observe_engines",
         name_ends_at="@",
-        consequences=_assessors("nodes:of_restarts"),
+        consequences=("logctl.admin.nodes.consequences:of_restarts",),
     ),
     ResourceKind(
         "program",
         "logctl.admin.remote.programs",
         "observe_programs",
-        consequences=_assessors("nodes:of_restarts", "builds:of_other_builds"),
+        consequences=(
+            "logctl.admin.nodes.consequences:of_restarts",
+            "logctl.admin.remote.consequences:of_other_builds",
+        ),
     ),
     ResourceKind(
         "process",
@@ -246,7 +258,7 @@ _KAFKA: Final = (
         "observe_units",
         shown_by="node logs",
         needs_broker=False,
-        consequences=_assessors("nodes:of_departures"),
+        consequences=("logctl.admin.nodes.consequences:of_departures",),
     ),
     ResourceKind(
         "node-settings",

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 from typing import Any, Final
 
+from logctl.admin.acls.principals import unknown_users
 from logctl.admin.changes.consequence import Consequence, Severity, note, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
-from logctl.admin.consequences.principals import unknown_users
 from logctl.admin.consequences.quota_check import QuotaCheck
 from logctl.admin.consequences.quota_reach import UNNAMED, QuotaLimits
 from logctl.admin.contexts.session import Session

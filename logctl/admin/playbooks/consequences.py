@@ -15,10 +15,10 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.consequences.assessment import consequences_of
 from logctl.admin.consequences.dead_letters import DEAD_LETTERS_DROPPED, of_dead_letters
-from logctl.admin.consequences.users import of_users
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
 from logctl.admin.playbooks.projection import Projection, joined
+from logctl.admin.users.consequences import of_users
 from logctl.common.errors import LogctlError
 
 _STEPS_ASSESSED: Final = 30

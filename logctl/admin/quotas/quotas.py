@@ -13,10 +13,10 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.acls.unmatchable import quota_mismatches
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.admin.quotas.unmatchable import quota_mismatches
 from logctl.client.admin.quotas import alter_quota, describe_quotas
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline

@@ -96,7 +96,7 @@ class ResetForm(HandMadeForm):
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Also for a group with members, whose plan would be refused."""
         from logctl.admin.changes.snapshot import observe
-        from logctl.admin.consequences.offsets import of_new_offsets
+        from logctl.admin.groups.consequences import of_new_offsets
         from logctl.admin.groups.operations import is_live, state_of_group
         from logctl.admin.groups.reset_request import ResetRequest
 

@@ -14,9 +14,9 @@ from support.command_runner import run_command
 from support.waiting import wait_until
 
 from logctl.admin.changes.registry import find
-from logctl.admin.consequences.offsets import of_new_offsets
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.changes import observe_groups, set_offsets
+from logctl.admin.groups.consequences import of_new_offsets
 from logctl.admin.health.causes.unreachable import unreachable_cause
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.runner import Confirmation, plan_change

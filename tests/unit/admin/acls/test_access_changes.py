@@ -10,9 +10,9 @@ from support.generators.acl_cases import ADDRESSES, NAMES, random_rule, stated
 
 from logctl.admin.acls.access_changes import AclTransition
 from logctl.admin.acls.access_settings import AuthorizerSettings
+from logctl.admin.acls.consequences import _own_losses, access_rows, kept_by_cluster
 from logctl.admin.acls.rules import CLUSTER_NAME, OPERATIONS, Rule, code_of, entry_of
 from logctl.admin.changes.consequence import Severity
-from logctl.admin.consequences.acls import _own_losses, access_rows, kept_by_cluster
 from logctl.security.acl_index import AclIndex
 
 USERS = ("User:ann", "User:bob")

@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 from support.fakes.fixed_results import fix_results, offline_session
 
-from logctl.admin.acls import access_settings, acls
+from logctl.admin.acls import access_settings, acls, consequences
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings
 from logctl.admin.acls.arguments import filter_of, preset_of, principals_of
 from logctl.admin.acls.explanations import acl_command
@@ -25,7 +25,6 @@ from logctl.admin.acls.rules import (
 from logctl.admin.changes.acl_ranges import RANGES
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.consequences import acls as consequences
 from logctl.common.errors import OperationFailed, UsageError
 
 PLAIN_KAFKA = Mock(fact=lambda _: Mock(obstacle=""))

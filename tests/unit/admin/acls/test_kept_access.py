@@ -7,11 +7,12 @@ import pytest
 from logctl.admin.acls.access_settings import AuthorizerSettings
 from logctl.admin.acls.acls import EVERY, Grant, Revoke, further_acls_note
 from logctl.admin.acls.explanations import AccessCase, explain
+from logctl.admin.acls.kept_access import left_open, overruled, requested_transition
 from logctl.admin.acls.rules import Filter, Rule
-from logctl.admin.acls.unmatchable import acl_mismatches, quota_mismatches
+from logctl.admin.acls.unmatchable import acl_mismatches
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.consequences.kept_access import left_open, overruled, requested_transition
+from logctl.admin.quotas.unmatchable import quota_mismatches
 from logctl.security.distinguished_name import brokers_spelling
 
 READ = Rule("User:a", "*", "topic", "shop.orders", "literal", "read", "allow")

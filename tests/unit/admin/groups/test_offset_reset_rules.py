@@ -10,10 +10,10 @@ from support.fakes.fixed_results import fix_results, offline_session
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import ObservedStates, Snapshot
-from logctl.admin.consequences import offsets as consequences
 from logctl.admin.groups import (
     changes,
     chosen,
+    consequences,
     idle_groups,
     live_reset,
     members,

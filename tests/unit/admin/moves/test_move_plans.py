@@ -10,8 +10,8 @@ import pytest
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
-from logctl.admin.consequences.moves import of_cancelled_moves
 from logctl.admin.moves.cancel import CancelMoves
+from logctl.admin.moves.consequences import of_cancelled_moves
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, room_bytes
 from logctl.admin.moves.leftovers import UNCLAIMED
 from logctl.admin.moves.limits import MoveLimits

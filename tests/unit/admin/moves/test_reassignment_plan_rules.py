@@ -10,8 +10,17 @@ from support.fakes.move_snapshots import A0, A1, B0, claim, snapshot
 from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.changes.history import DONE, FAILED, INTERRUPTED, UNKNOWN
 from logctl.admin.changes.operation import Risk, Step
-from logctl.admin.consequences import moves as consequences
-from logctl.admin.moves import continuation, destinations, facts, gates, journalled, outlook, reassign, undo_throttle
+from logctl.admin.moves import (
+    consequences,
+    continuation,
+    destinations,
+    facts,
+    gates,
+    journalled,
+    outlook,
+    reassign,
+    undo_throttle,
+)
 from logctl.admin.moves.cancel import CancelMoves
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.leader_transfer import TransferLeader

@@ -13,13 +13,13 @@ from logctl.admin.acls.access_changes import ACCESS, DELETE_RECORDS, AccessChang
 from logctl.admin.acls.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
 from logctl.admin.acls.acls import list_rules
 from logctl.admin.acls.explanations import AccessCase, explain
+from logctl.admin.acls.kept_access import left_open, overruled, planned_rules, requested_transition
+from logctl.admin.acls.principals import unknown_users
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.events import Remains
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
-from logctl.admin.consequences.kept_access import left_open, overruled, planned_rules, requested_transition
-from logctl.admin.consequences.principals import unknown_users
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
 from logctl.admin.wording import counted, listed

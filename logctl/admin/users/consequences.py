@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple, TypeVar
 
 from logctl.admin.acls.acls import list_rules
+from logctl.admin.acls.kept_access import planned_rules
 from logctl.admin.acls.rules import Filter
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
-from logctl.admin.consequences.kept_access import planned_rules
 from logctl.admin.contexts.session import Session
 from logctl.admin.quotas.quotas import Quota, list_quotas, subject_arguments, subject_from
 from logctl.admin.wording import counted, listed
