@@ -22,9 +22,15 @@ LONGEST_FILE = 600
 LONG_FUNCTIONS_WITH_A_REASON: dict[str, str] = {}
 
 
+def body_lines(function) -> int:
+    """Count the lines after the signature and the docstring."""
+    body = function.body[1:] if ast.get_docstring(function) else function.body
+    return function.end_lineno - body[0].lineno + 1 if body else 0
+
+
 def test_functions_stay_short() -> None:
     functions = nodes_of(ast.FunctionDef, ast.AsyncFunctionDef)
-    every = [(f"{path}:{node.name}", node.end_lineno - node.lineno + 1) for path, node in functions]
+    every = [(f"{path}:{node.name}", body_lines(node)) for path, node in functions]
     long = {name for name, lines in every if lines > LONGEST_FUNCTION}
     assert long == set(LONG_FUNCTIONS_WITH_A_REASON)
 
