@@ -241,12 +241,20 @@ def execute(
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import read_reassignment
 
-    replaced = {_number(old, "--replace"): _number(new, "--replace") for old, new in (replace or {}).items()}
-    factors = {topic: _number(count, "--replication-factor") for topic, count in (replication_factor or {}).items()}
-    drained, excluded = _brokers(drain, "--drain"), _brokers(exclude, "--exclude")
-    goal = MoveGoal(None, drained, replaced, factors, repair_racks, leaders, tolerance, pin, excluded)
-    goal = goal._replace(topics=topic, to_brokers=_brokers(to_brokers, "--to-brokers"))
-    goal = goal._replace(by="bytes", then_by="rate") if balance == "bytes,rate" else goal._replace(by=balance)
+    goal = MoveGoal(
+        by="bytes" if balance == "bytes,rate" else balance,
+        then_by="rate" if balance == "bytes,rate" else None,
+        topics=topic,
+        to_brokers=_brokers(to_brokers, "--to-brokers"),
+        drain=_brokers(drain, "--drain"),
+        replace={_number(old, "--replace"): _number(new, "--replace") for old, new in (replace or {}).items()},
+        factors={name: _number(count, "--replication-factor") for name, count in (replication_factor or {}).items()},
+        repair_racks=repair_racks,
+        leaders=leaders,
+        tolerance_percent=tolerance,
+        pinned=pin,
+        excluded=_brokers(exclude, "--exclude"),
+    )
     limits = pace_of(throttle, batch, per_broker, allow)
     if file is None:
         return ContinuableMoves(Reassign(goal, limits))
