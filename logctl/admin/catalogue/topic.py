@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
-from itertools import chain
-from typing import TYPE_CHECKING, Annotated, Final, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, Throttle, ThrottleOrDefault
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
@@ -28,26 +27,21 @@ from logctl.admin.topics.listing import (
     OF_TOPIC,
     REMOTE_SIZES,
     SIZED,
-    DescribedTopic,
     ListedTopic,
-    described,
     listed_topics,
     size_headline,
     sized,
-    with_faults,
-    with_moves,
 )
-from logctl.admin.topics.usage_listing import USAGE_COLUMNS, TopicUsage
+from logctl.admin.topics.usage_listing import FEW_TOPICS, TopicUsage
 from logctl.common.durations import parse_duration_s
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.changes.snapshot import Topic
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.cluster_view import ClusterView
-    from logctl.admin.topics.topics import FoundTopics, TopicSelection
-    from logctl.common.errors import LogctlError
+    from logctl.admin.topics.topics import TopicSelection
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
 TopicName = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
@@ -63,9 +57,6 @@ Idle = Annotated[
 IdleWatch = Annotated[
     str | None, Argument("With --idle: how long to watch the topics for writes. Default: 10s.", "DURATION", "--for")
 ]
-
-_FEW_TOPICS: Final = 20
-_USAGE_TIMEOUT_S: Final = 5.0
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -158,37 +149,11 @@ def list_(
     moving = found.moving if with_overrides else moves_if_lagging(session.cluster, partitions, session.deadline)
     found = found._replace(topics=[topic for topic in found.topics if topic.configs or not with_overrides])
     view = LISTED.view(listed_topics(found.topics, moving), found.failures, cluster_id=found.cluster_id)
-    return _with_usage(session, view, found, idle_s, watch_s) if usage or idle_s is not None else view
-
-
-def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None, watch_s: float) -> View:
-    from logctl.admin.listings.units import duration_text
-    from logctl.admin.usage.idle_topics import idle_topics
-    from logctl.admin.usage.topic_usage import topic_usage
-    from logctl.admin.wording import listed
-
-    usage, failures = topic_usage(session.cluster, found.topics, session.deadline)
-    items = [{**item, "usage": usage[item["name"]]} for item in view.items]
-    columns = [column._replace(wide=True) if column.title == "REPLICATION" else column for column in view.columns]
-    view = view._replace(items=items, columns=(*columns, *USAGE_COLUMNS), errors={**view.errors, **failures})
-    if idle_s is None:
+    if not usage and idle_s is None:
         return view
-    names, unchecked = idle_topics(session, found.topics, usage, idle_s, watch_s)
-    for doubt in dict.fromkeys(unchecked.values()):
-        topics = listed((topic for topic in unchecked if unchecked[topic] == doubt), 10)
-        session.front_end.note(f"may be idle, but could not be checked ({doubt}): {topics}")
-    if any(usage[name]["last_write_ms"] and usage[name]["timestamp_type"] != "LogAppendTime" for name in names):
-        session.front_end.note("producers set the timestamps: a topic that was filled with old records looks idle too")
-    idle = set(names)
-    return view._replace(
-        items=[item for item in items if item["name"] in idle],
-        extra={**view.extra, "unchecked": unchecked},
-        reported_errors={
-            topic: OperationFailed(f"it is unknown whether topic {topic} is idle: {doubt}")
-            for topic, doubt in unchecked.items()
-        },
-        empty=f"no topic is known to have been idle for {duration_text(idle_s * 1000)}",
-    )
+    from logctl.admin.topics.views import with_usage
+
+    return with_usage(session, view, found, idle_s, watch_s)
 
 
 @read(DESCRIBED, example="orders", watch=Repeat())
@@ -215,7 +180,7 @@ def describe(
         bool | None,
         Argument(
             "Show each topic's size, records, last write, retention and readers. "
-            f"Default: for up to {_FEW_TOPICS} topics, unless partitions are selected; "
+            f"Default: for up to {FEW_TOPICS} topics, unless partitions are selected; "
             "in a table, only on a terminal and with headers.",
             option="--usage/--no-usage",
         ),
@@ -226,6 +191,7 @@ def describe(
     Replaces kafka-topics --describe, and selects partitions by the same rules.
     """
     from logctl.admin.topics import partitions
+    from logctl.admin.topics.views import descriptions
 
     meant = _selection(topics, regex, exclude_internal, topic_id, if_exists)
     flags = {
@@ -234,7 +200,7 @@ def describe(
         partitions.UNDER_MIN_ISR: under_min_isr_partitions,
         partitions.AT_MIN_ISR: at_min_isr_partitions,
     }
-    return _descriptions(session, meant, {name for name, wanted in flags.items() if wanted}, with_overrides, usage)
+    return descriptions(session, meant, {name for name, wanted in flags.items() if wanted}, with_overrides, usage)
 
 
 @read(SIZED, example="--sort -size", watch=Repeat())
@@ -281,64 +247,6 @@ def _selection(
     from logctl.admin.topics.topics import selection_of
 
     return selection_of(names, regex, internal=not exclude_internal, topic_id=topic_id, missing_ok=missing_ok)
-
-
-def _descriptions(
-    session: Session, meant: TopicSelection, faults: set[str], with_overrides: bool, usage: bool | None
-) -> View:
-    """The first page of topics has been asked for; the others are as they are read."""
-    from logctl.admin.topics.topics import pages
-    from logctl.client.reading import one_reading
-
-    if usage is None and (faults or not session.shows_details):
-        usage = False
-    following = pages(session.cluster, meant, session.deadline)
-    failures: dict[str, LogctlError] = {}
-
-    def usage_of(page: FoundTopics) -> Mapping[str, TopicUsage]:
-        """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
-        if not (usage or (usage is None and page is first and len(first.topics) <= _FEW_TOPICS)):
-            return {}
-        from logctl.admin.usage.topic_usage import topic_usage
-
-        deadline = session.deadline if usage else session.deadline.at_most(_USAGE_TIMEOUT_S)
-        by_topic, missing = topic_usage(session.cluster, page.topics, deadline)
-        failures.update(missing if usage else {})
-        return by_topic
-
-    with one_reading(session.cluster, unless=usage is False):
-        expects_usage = bool(meant.names) if usage is None else usage
-        first = _page_before_usage(session, meant, following) if expects_usage else next(following)
-        failures.update(first.failures)
-        first_usage = usage_of(first)
-
-    def items() -> Iterator[DescribedTopic]:
-        for page in chain([first], following):
-            failures.update(page.failures)
-            by_topic = first_usage if page is first else usage_of(page)
-            for topic in page.topics:
-                if with_overrides and not topic.configs:
-                    continue
-                chosen = with_faults(topic, page, faults)
-                if chosen.partitions or not faults:
-                    item = described(chosen, topic, page)
-                    yield {**item, "usage": by_topic[topic.name]} if by_topic else item
-
-    view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
-    if usage and view.nested:
-        columns = (*view.nested.columns, *USAGE_COLUMNS)
-        view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
-    return view._replace(columns=with_moves(view.columns)) if first.moving else view
-
-
-def _page_before_usage(session: Session, meant: TopicSelection, pages: Iterator[FoundTopics]) -> FoundTopics:
-    """Return the next page, and meanwhile prepare for reading its usage."""
-    from logctl.admin.usage.topic_usage import prepare_usage
-    from logctl.client.reading import together
-
-    meant.check()
-    session.cluster.entrance(session.deadline)
-    return together(session.cluster, lambda: prepare_usage(session.cluster, session.deadline), lambda: next(pages))[1]
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

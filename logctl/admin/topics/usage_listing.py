@@ -13,6 +13,9 @@ from logctl.admin.wording import counted, listed
 
 _READERS_SHOWN: Final = 20
 
+FEW_TOPICS: Final = 20
+"""Up to this number of topics, `topic describe` shows their usage by default."""
+
 
 class ReadingGroup(TypedDict):
     group: str

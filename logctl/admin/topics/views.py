@@ -1,0 +1,111 @@
+"""Builds the views of `topic describe` and of `topic list --usage`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import chain
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.listing import View
+from logctl.admin.listings.units import duration_text
+from logctl.admin.topics.listing import (
+    DESCRIBED,
+    DescribedTopic,
+    described,
+    with_faults,
+    with_moves,
+)
+from logctl.admin.topics.topics import FoundTopics, TopicSelection, pages
+from logctl.admin.topics.usage_listing import FEW_TOPICS, USAGE_COLUMNS, TopicUsage
+from logctl.admin.wording import listed
+from logctl.client.reading import one_reading, together
+from logctl.common.errors import LogctlError, OperationFailed
+
+_USAGE_TIMEOUT_S: Final = 5.0
+
+
+def with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None, watch_s: float) -> View:
+    """Add each topic's usage to a list of topics. With `idle_s`, keep only the topics that were idle for so long."""
+    from logctl.admin.usage.idle_topics import idle_topics
+    from logctl.admin.usage.topic_usage import topic_usage
+
+    usage, failures = topic_usage(session.cluster, found.topics, session.deadline)
+    items = [{**item, "usage": usage[item["name"]]} for item in view.items]
+    columns = [column._replace(wide=True) if column.title == "REPLICATION" else column for column in view.columns]
+    view = view._replace(items=items, columns=(*columns, *USAGE_COLUMNS), errors={**view.errors, **failures})
+    if idle_s is None:
+        return view
+    names, unchecked = idle_topics(session, found.topics, usage, idle_s, watch_s)
+    for doubt in dict.fromkeys(unchecked.values()):
+        topics = listed((topic for topic in unchecked if unchecked[topic] == doubt), 10)
+        session.front_end.note(f"may be idle, but could not be checked ({doubt}): {topics}")
+    if any(usage[name]["last_write_ms"] and usage[name]["timestamp_type"] != "LogAppendTime" for name in names):
+        session.front_end.note("producers set the timestamps: a topic that was filled with old records looks idle too")
+    idle = set(names)
+    return view._replace(
+        items=[item for item in items if item["name"] in idle],
+        extra={**view.extra, "unchecked": unchecked},
+        reported_errors={
+            topic: OperationFailed(f"it is unknown whether topic {topic} is idle: {doubt}")
+            for topic, doubt in unchecked.items()
+        },
+        empty=f"no topic is known to have been idle for {duration_text(idle_s * 1000)}",
+    )
+
+
+def descriptions(
+    session: Session, meant: TopicSelection, faults: set[str], with_overrides: bool, usage: bool | None
+) -> View:
+    """Describe the topics. The first page is requested at once, and the other pages as the view is read."""
+
+    if usage is None and (faults or not session.shows_details):
+        usage = False
+    following = pages(session.cluster, meant, session.deadline)
+    failures: dict[str, LogctlError] = {}
+
+    def usage_of(page: FoundTopics) -> Mapping[str, TopicUsage]:
+        """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
+        if not (usage or (usage is None and page is first and len(first.topics) <= FEW_TOPICS)):
+            return {}
+        from logctl.admin.usage.topic_usage import topic_usage
+
+        deadline = session.deadline if usage else session.deadline.at_most(_USAGE_TIMEOUT_S)
+        by_topic, missing = topic_usage(session.cluster, page.topics, deadline)
+        failures.update(missing if usage else {})
+        return by_topic
+
+    with one_reading(session.cluster, unless=usage is False):
+        expects_usage = bool(meant.names) if usage is None else usage
+        first = _page_before_usage(session, meant, following) if expects_usage else next(following)
+        failures.update(first.failures)
+        first_usage = usage_of(first)
+
+    def items() -> Iterator[DescribedTopic]:
+        for page in chain([first], following):
+            failures.update(page.failures)
+            by_topic = first_usage if page is first else usage_of(page)
+            for topic in page.topics:
+                if with_overrides and not topic.configs:
+                    continue
+                chosen = with_faults(topic, page, faults)
+                if chosen.partitions or not faults:
+                    item = described(chosen, topic, page)
+                    yield {**item, "usage": by_topic[topic.name]} if by_topic else item
+
+    view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
+    if usage and view.nested:
+        columns = (*view.nested.columns, *USAGE_COLUMNS)
+        view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
+    return view._replace(columns=with_moves(view.columns)) if first.moving else view
+
+
+def _page_before_usage(session: Session, meant: TopicSelection, following: Iterator[FoundTopics]) -> FoundTopics:
+    """Return the next page, and meanwhile prepare for reading its usage."""
+    from logctl.admin.usage.topic_usage import prepare_usage
+
+    meant.check()
+    session.cluster.entrance(session.deadline)
+    return together(session.cluster, lambda: prepare_usage(session.cluster, session.deadline), lambda: next(following))[
+        1
+    ]
