@@ -112,10 +112,31 @@ future, because that is usually a local time.
 A pattern matches a whole name with `*`, `?`, `[a-z]` and `[!a-z]`; `[*]` is a literal `*`. An existing name always
 matches itself. Only options that show *REGEX*, and Apache's scripts, take regular expressions.
 
+Listings such as `topic describe` and `compact status` take a pattern in place of a name. A change takes exact names,
+and exits with 2 for a pattern. Give the pattern to the following option, which may be repeated and combined with names.
+The result is one plan, with one preview, one confirmation and one entry in the journal.
+
+| Change | Option | Selects among |
+| --- | --- | --- |
+| `topic alter`, `trim`, `delete`; `reassign move`, `cancel`; `partition elect`, `transfer-leader`; `logdir move`; \
+`compact restore` | `--matching` | all topics except internal topics |
+| `compact trigger` | `--matching` | compacted topics, except internal topics |
+| `tier enable` | `--matching` | topics that are neither compacted nor internal |
+| `tier disable`, `repair` | `--matching` | tiered topics |
+| `reassign plan`, `execute` | `--topics-matching` | all topics except internal topics |
+| `config set`, `unset`, `append`, `subtract` | `--topics-matching` | all topics; each internal topic gets a warning |
+| `group reset`, `delete-offsets`, `clone-offsets` | `--topics-matching` | the topics in which each group has offsets, \
+or those of `--from-file` |
+
+The preview names the skipped topics, and warns if the change harms a topic with a service's state. `tier repair`, and
+`--topic` of `reassign` and `backup`, also accept a pattern in place of a name; in `reassign` that includes internal
+topics. `compact restore` and `group delete-offsets` report that such a pattern selects nothing, and exit with 0.
+
 | Pattern | Result |
 | --- | --- |
 | matches nothing | a warning |
-| ... and no topic is selected | exit code 1, except in `topic list`, `compact`, `state` and a running mirror |
+| ... and no topic is selected | exit code 1, except in `topic list`, `compact status`, `compact watch`, `state` \
+and a running mirror |
 | ... and a change or `mirror groups` selects no group | exit code 1; with `--if-exists` 0, also for topics |
 | ... in `config`, `reassign --topic`, `stream reset`, `connector set` or `mirror verify` | exit code 1 |
 | `.*cards`, `^a`, or another regular expression; for topics also `a,b` | exit code 2, with the shell spelling |

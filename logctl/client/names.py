@@ -35,9 +35,12 @@ def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:
     """What changes topics takes names; a pattern has to be asked for with `flag`. Raises UsageError."""
     for name in names:
         if is_pattern(name):
-            raise UsageError(
-                f"{name} is not a valid topic name", f"to select every matching topic, use {flag} '{name}'"
-            )
+            raise UsageError(f"{name} is not a valid topic name", matching_hint(name, flag))
+
+
+def matching_hint(pattern: str, flag: str = "--matching") -> str:
+    """Return the hint for a pattern that was given in place of a topic's name."""
+    return f"to select every matching topic, use {flag} '{pattern}'"
 
 
 class MisspelledTopic(NotFound):

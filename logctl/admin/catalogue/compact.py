@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -14,7 +15,7 @@ from logctl.admin.listings.listing import View
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the compacted topics.", "TOPIC", also=("--topic",))]
@@ -63,14 +64,15 @@ def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
     restricted_by=("partition",),
 )
 def trigger(
-    topics: Topics,
+    topics: Topics = (),
     *,
+    matching: MatchingTopics = (),
     partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER")] = (),
     wait: Annotated[bool, Argument("Wait until compaction has finished.")] = False,
     close_segments: Annotated[
         bool, Argument("Also compact the newest records of partitions that get no writes. logctl nodes always do.")
     ] = False,
-) -> Unresolved:
+) -> Operation | Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
     A logctl node compacts on request. On other clusters, the command changes the topics'
@@ -83,21 +85,23 @@ def trigger(
     removed.
     """
     from logctl.admin.compaction.compaction import CompactNow
+    from logctl.admin.topics.matching import COMPACTED, for_topics
 
     try:
         numbers = tuple(int(one) for one in partition)
     except ValueError:
         raise UsageError(f"--partition {' '.join(partition)}: expected partition numbers") from None
-    return CompactNow(tuple(dict.fromkeys(topics)), numbers, wait, close_segments)
+    return for_topics(topics, matching, lambda names: CompactNow(names, numbers, wait, close_segments), only=COMPACTED)
 
 
-@change(actions="config.change", example={"topics": ["prices"]}, restricted_by=("topics",))
-def restore(topics: Topics = ()) -> Unresolved:
+@change(actions="config.change", example={"topics": ["prices"]}, restricted_by=(("topics", "matching"),))
+def restore(topics: Topics = (), *, matching: MatchingTopics = ()) -> Operation | Unresolved:
     """Restore the topic settings that an interrupted `logctl compact trigger` left changed.
 
     Only needed on clusters that do not run logctl nodes. The original values come from logctl's journal of changes
     on this machine. Settings that have been changed again since then are kept.
     """
     from logctl.admin.compaction.cleaner_settings import RestoreCleaning
+    from logctl.admin.topics.matching import for_topics
 
-    return RestoreCleaning(tuple(dict.fromkeys(topics)))
+    return for_topics(topics, matching, RestoreCleaning, is_optional=True, takes_patterns=True)

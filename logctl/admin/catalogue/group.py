@@ -47,6 +47,9 @@ Topics = Annotated[
         also=("--input-topic",),
     ),
 ]
+TopicsMatching = Annotated[
+    tuple[str, ...], Argument("Select the group's offsets in the topics that match this shell pattern.", "PATTERN")
+]
 AllTopics = Annotated[
     bool, Argument("Select all topics in which the group has committed offsets.", also=("--all-input-topics",))
 ]
@@ -376,6 +379,7 @@ def peek_(
     actions="group.set_offsets",
     risk=Risk.DISRUPTIVE,
     example={"groups": ["billing"], "topic": ["orders"], "to_earliest": True},
+    restricted_by=("topics_matching",),
 )
 def reset(
     groups: Groups = (),
@@ -383,6 +387,7 @@ def reset(
     matching: Matching = (),
     all_groups: AllGroups = False,
     topic: Topics = (),
+    topics_matching: TopicsMatching = (),
     all_topics: AllTopics = False,
     to_earliest: Annotated[bool, Argument("Reset to the earliest offset of each partition.")] = False,
     to_latest: ToLatest = False,
@@ -421,8 +426,9 @@ def reset(
             None if from_file is None else ResetTarget(ResetTo.FILE),
         ]
     )
-    topics = topics_of(topic, all_topics, from_file=from_file is not None)
-    return ResetRequest(ChosenGroups(groups, matching, all_groups), target, topics, from_file, wait, remove_members)
+    topics = topics_of(topic, all_topics, patterns=topics_matching, from_file=from_file is not None)
+    chosen = ChosenGroups(groups, matching, all_groups)
+    return ResetRequest(chosen, target, topics, from_file, wait, remove_members, patterns=topics_matching)
 
 
 @change(
@@ -488,6 +494,7 @@ def delete_offsets(
     group: Group,
     *,
     topic: Topics = (),
+    topics_matching: TopicsMatching = (),
     all_topics: AllTopics = False,
     if_exists: Annotated[bool, Argument("Do not fail if the group does not exist.")] = False,
 ) -> Operation | Unresolved:
@@ -499,11 +506,11 @@ def delete_offsets(
     from logctl.admin.groups.reset_request import topics_of
     from logctl.admin.topics.dashed_names import for_partitions
 
-    return for_partitions(
-        topic,
-        lambda words: DeleteOffsets(group, topics_of(words, all_topics) or (), if_exists=if_exists),
-        is_strict=True,
-    )
+    def build(words: tuple[str, ...]) -> Operation:
+        scope = topics_of(words, all_topics, patterns=topics_matching) or ()
+        return DeleteOffsets(group, scope, if_exists=if_exists, patterns=topics_matching)
+
+    return for_partitions(topic, build, is_strict=True)
 
 
 @change(actions="member.remove", risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})

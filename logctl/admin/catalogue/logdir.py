@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.move_arguments import Allow, Places
 from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -92,11 +93,12 @@ def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[
     actions="replica-dir.move",
     risk=Risk.DISRUPTIVE,
     example={"partitions": ["orders:0"], "broker": 1, "to": "/data/2", "throttle": "50MiB"},
-    restricted_by=("partitions",),
+    restricted_by=(("partitions", "matching"),),
 )
 def move(
     partitions: Places = (),
     *,
+    matching: MatchingTopics = (),
     broker: Annotated[int, Argument("Id of the broker that holds the replicas to move.", "BROKER")],
     to: Annotated[str | None, Argument("The log directory to move the replicas to.", "PATH")] = None,
     throttle: Annotated[
@@ -111,9 +113,14 @@ def move(
     """
     from logctl.admin.moves.limits import parse_rate
     from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
-    from logctl.admin.topics.dashed_names import for_partitions
+    from logctl.admin.topics.matching import for_topic_partitions
     from logctl.admin.topics.partitions import parse_places
 
     rate = None if throttle is None else parse_rate(throttle)
     path = to and os.path.normpath(to)
-    return for_partitions(partitions, lambda words: MoveBetweenLogDirs(broker, parse_places(words), path, rate, allow))
+    return for_topic_partitions(
+        partitions,
+        matching,
+        lambda words: MoveBetweenLogDirs(broker, parse_places(words), path, rate, allow),
+        is_optional=True,
+    )

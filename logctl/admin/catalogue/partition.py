@@ -16,7 +16,7 @@ from logctl.admin.catalogue.move_arguments import (
     Tolerance,
 )
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
-from logctl.admin.catalogue.topic_arguments import ExcludeInternal
+from logctl.admin.catalogue.topic_arguments import ExcludeInternal, MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -149,6 +149,7 @@ def moves(session: Session) -> Poll:
 def elect(
     partitions: Places = (),
     *,
+    matching: MatchingTopics = (),
     preferred: Annotated[bool, Argument("Elect each partition's preferred (first) replica, if it is in sync.")] = False,
     unclean: Annotated[
         bool, Argument("Elect an out-of-sync replica for partitions without a leader: RECORDS ARE LOST.")
@@ -166,21 +167,27 @@ def elect(
     An unclean election can lose acknowledged records, so it needs confirmation or -y. logctl's nodes elect the longest
     running replica, and the preview gives the offset at which its log ends. Replaces kafka-leader-election.
     """
-    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.elections import Elect, ElectionType, read_places
+    from logctl.admin.topics.matching import for_topic_partitions
     from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
 
     if preferred == unclean:
         raise UsageError("choose one election type: --preferred or --unclean")
-    if (bool(partitions), everywhere, path_to_json_file is not None).count(True) != 1:
-        raise UsageError("select the partitions with one of TOPIC[:PARTITION], --all or --path-to-json-file")
+    if (bool(partitions or matching), everywhere, path_to_json_file is not None).count(True) != 1:
+        raise UsageError(
+            "select the partitions with one of TOPIC[:PARTITION], --matching, --all or --path-to-json-file"
+        )
     kind = ElectionType.PREFERRED if preferred else ElectionType.UNCLEAN
     if path_to_json_file is not None:
         text = read_text(path_to_json_file, "--path-to-json-file")
         return Elect(kind, read_places(text, source_name(path_to_json_file)))
-    return for_partitions(
-        partitions, lambda words: Elect(kind, None if everywhere else parse_places(words)), is_strict=not preferred
+    return for_topic_partitions(
+        partitions,
+        matching,
+        lambda words: Elect(kind, None if everywhere else parse_places(words)),
+        is_optional=everywhere,
+        is_strict=not preferred,
     )
 
 
@@ -260,18 +267,19 @@ def balance(
 
 @change(actions="replicas.move partition.elect", risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": 2})
 def transfer_leader(
-    partitions: Places,
+    partitions: Places = (),
     *,
+    matching: MatchingTopics = (),
     to: Annotated[
         int, Argument("Id of the broker that becomes the leader; the broker must have an in-sync replica.", "BROKER")
     ],
 ) -> Operation | Unresolved:
     """Make a broker the preferred leader of partitions, and elect it. Nothing is copied."""
     from logctl.admin.moves.leader_transfer import TransferLeader
-    from logctl.admin.topics.dashed_names import for_partitions
+    from logctl.admin.topics.matching import for_topic_partitions
     from logctl.admin.topics.partitions import parse_places
 
-    return for_partitions(partitions, lambda words: TransferLeader(parse_places(words), to))
+    return for_topic_partitions(partitions, matching, lambda words: TransferLeader(parse_places(words), to))
 
 
 @change(

@@ -18,13 +18,14 @@ from logctl.admin.catalogue.move_arguments import (
     Tolerance,
 )
 from logctl.admin.catalogue.read_registry import Poll, Repeat, arguments_of, read
+from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES
 from logctl.admin.moves.plan_listing import PLANNED
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -37,7 +38,7 @@ Source = Annotated[
 
 _PACE: Final = ("throttle", "per_broker", "batch")
 _GOAL: Final = (
-    "topic", "to_brokers",
+    "topic", "topics_matching", "to_brokers",
     "balance", "drain", "replace", "replication_factor", "repair_racks", "leaders", "tolerance", "pin", "exclude",
 )  # fmt: skip
 _OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"}
@@ -58,7 +59,7 @@ MovedTopics = Annotated[
 TargetBrokers = Annotated[
     tuple[str, ...],
     Argument(
-        "Spread the replicas and leaders of the --topic topics evenly over these brokers, such as 4,5,6, and over "
+        "Spread the replicas and leaders of the selected topics evenly over these brokers, such as 4,5,6, and over "
         "their racks. The replication factor stays.",
         "BROKER,...",
         also=("--broker-list",),
@@ -110,8 +111,17 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     from logctl.admin.moves.continuation import ContinuableMoves
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import write_reassignment
+    from logctl.admin.topics.matching import MatchingChange
 
     moves = execute.operation(arguments)
+    if isinstance(moves, MatchingChange):
+        moves.check()
+        matched = moves.matched(session)
+        for sentence in (*matched.warnings, *matched.notes):
+            session.front_end.warn(sentence)
+        if not matched.names:
+            raise OperationFailed("only internal topics match", "name an internal topic with --topic")
+        moves = moves.build(matched.names)
     assert isinstance(moves, ContinuableMoves)
     operation = moves.operation
     assert isinstance(operation, Reassign)
@@ -197,12 +207,13 @@ def show_throttles(session: Session) -> View:
     actions="replicas.move replica-dir.move throttles.set throttles.restore",
     risk=Risk.DISRUPTIVE,
     example={"topic": ["orders"], "to_brokers": ["4,5,6"], "throttle": "50MiB"},
-    restricted_by=("topic", "to_brokers"),
+    restricted_by=(("topic", "topics_matching"), "to_brokers"),
 )
 def execute(
     file: ExecutedFile = None,
     *,
     topic: MovedTopics = (),
+    topics_matching: MatchingTopics = (),
     to_brokers: TargetBrokers = (),
     balance: Annotated[
         Literal["bytes", "replicas", "rate", "bytes,rate"] | None,
@@ -217,7 +228,9 @@ def execute(
     ] = None,
     replication_factor: Annotated[
         Pairs,
-        Argument("Change the replication factor of TOPIC, or of the --topic topics, to N.", "[TOPIC=]N", bare_name="*"),
+        Argument(
+            "Change the replication factor of TOPIC, or of the selected topics, to N.", "[TOPIC=]N", bare_name="*"
+        ),
     ] = None,
     repair_racks: Annotated[bool, Argument("Spread each partition's replicas evenly across racks.")] = False,
     leaders: Annotated[bool, Argument("Balance preferred leaders over the brokers: per topic, then in total.")] = False,
@@ -228,7 +241,7 @@ def execute(
     per_broker: PerBroker = PER_BROKER,
     batch: Batch = None,
     allow: Allow = (),
-) -> Operation:
+) -> Operation | Unresolved:
     """Move topics to other brokers, balance or drain brokers, or apply a file, and wait until replicas are in sync.
 
     Partitions move in throttled batches, called waves. Goals such as --balance and --drain can be combined. --timeout
@@ -240,30 +253,37 @@ def execute(
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.moves.reassign import Reassign
     from logctl.admin.moves.reassignment_files import read_reassignment
+    from logctl.admin.topics.matching import for_topics
 
-    goal = MoveGoal(
-        by="bytes" if balance == "bytes,rate" else balance,
-        then_by="rate" if balance == "bytes,rate" else None,
-        topics=topic,
-        to_brokers=_brokers(to_brokers, "--to-brokers"),
-        drain=_brokers(drain, "--drain"),
-        replace={_number(old, "--replace"): _number(new, "--replace") for old, new in (replace or {}).items()},
-        factors={name: _number(count, "--replication-factor") for name, count in (replication_factor or {}).items()},
-        repair_racks=repair_racks,
-        leaders=leaders,
-        tolerance_percent=tolerance,
-        pinned=pin,
-        excluded=_brokers(exclude, "--exclude"),
-    )
     limits = pace_of(throttle, batch, per_broker, allow)
-    if file is None:
-        return ContinuableMoves(Reassign(goal, limits))
-    if goal != MoveGoal():
-        raise UsageError(
-            "a reassignment file cannot be combined with options that compute a reassignment, such as --balance",
-            "give either a reassignment file or options such as --balance, not both",
+
+    def build(topics: tuple[str, ...]) -> Operation:
+        goal = MoveGoal(
+            by="bytes" if balance == "bytes,rate" else balance,
+            then_by="rate" if balance == "bytes,rate" else None,
+            topics=topics,
+            to_brokers=_brokers(to_brokers, "--to-brokers"),
+            drain=_brokers(drain, "--drain"),
+            replace={_number(old, "--replace"): _number(new, "--replace") for old, new in (replace or {}).items()},
+            factors={
+                name: _number(count, "--replication-factor") for name, count in (replication_factor or {}).items()
+            },
+            repair_racks=repair_racks,
+            leaders=leaders,
+            tolerance_percent=tolerance,
+            pinned=pin,
+            excluded=_brokers(exclude, "--exclude"),
         )
-    return ContinuableMoves(Reassign(None, limits, read_reassignment(file), f"reassign the partitions in {file}"))
+        if file is None:
+            return ContinuableMoves(Reassign(goal, limits))
+        if goal != MoveGoal():
+            raise UsageError(
+                "a reassignment file cannot be combined with options that compute a reassignment, such as --balance",
+                "give either a reassignment file or options such as --balance, not both",
+            )
+        return ContinuableMoves(Reassign(None, limits, read_reassignment(file), f"reassign the partitions in {file}"))
+
+    return for_topics(topic, topics_matching, build, is_optional=True, takes_patterns=True)
 
 
 def _number(text: str, option: str) -> int:
@@ -280,6 +300,7 @@ def _brokers(texts: tuple[str, ...], option: str) -> tuple[int, ...]:
 def move(
     partitions: Places = (),
     *,
+    matching: MatchingTopics = (),
     to: ReplicaList = None,
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
@@ -295,22 +316,26 @@ def move(
     """
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.moves.move_partitions import move_to_brokers
+    from logctl.admin.topics.matching import for_topics
 
-    return move_to_brokers(partitions, to, pace_or_default(throttle, batch, per_broker, allow))
+    pace = pace_or_default(throttle, batch, per_broker, allow)
+    return for_topics(partitions, matching, lambda words: move_to_brokers(words, to, pace), is_optional=True)
 
 
-@change(actions="move.cancel", risk=Risk.DISRUPTIVE, example={}, restricted_by=("partitions",))
-def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation | Unresolved:
+@change(actions="move.cancel", risk=Risk.DISRUPTIVE, example={}, restricted_by=(("partitions", "matching"),))
+def cancel(partitions: Places = (), *, matching: MatchingTopics = (), allow: Allow = ()) -> Operation | Unresolved:
     """Cancel running reassignments, and remove the throttles that logctl set for them.
 
     If no partition is named, all reassignments are cancelled. Refused while an original replica is down or out of sync.
     Completed moves are kept; `logctl reassign rollback` reverts them. Replaces kafka-reassign-partitions --cancel.
     """
     from logctl.admin.moves.cancel import CancelMoves
-    from logctl.admin.topics.dashed_names import for_partitions
+    from logctl.admin.topics.matching import for_topic_partitions
     from logctl.admin.topics.partitions import parse_places
 
-    return for_partitions(partitions, lambda words: CancelMoves(parse_places(words) if words else None, allow))
+    return for_topic_partitions(
+        partitions, matching, lambda words: CancelMoves(parse_places(words) if words else None, allow), is_optional=True
+    )
 
 
 @change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"reassignment": "last"})

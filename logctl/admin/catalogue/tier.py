@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
+from logctl.admin.catalogue.topic_arguments import MatchingTopics
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -104,8 +105,9 @@ def list_(session: Session, *, tier: _Store, tier_config: _StoreSettings = None)
     example={"topics": ["orders"], "local_retention": "1d", "retention": "365d"},
 )
 def enable(
-    topics: Topics,
+    topics: Topics = (),
     *,
+    matching: MatchingTopics = (),
     local_retention: Annotated[
         str | None,
         Argument("How long the brokers' disks keep records that are also in remote storage, such as 1d.", "DURATION"),
@@ -123,7 +125,7 @@ def enable(
             "Limit each partition's size on disk and in remote storage together, such as 5TB or unlimited.", "SIZE"
         ),
     ] = None,
-) -> Operation:
+) -> Operation | Unresolved:
     """Upload the closed segments of topics to remote storage, or resume stopped uploads.
 
     A limit that is not given stays as it is. The total retention still deletes records, by default after 7 days. The
@@ -131,20 +133,27 @@ def enable(
     uploads, keeps the remote records readable, and never lowers the total retention.
     """
     from logctl.admin.tier.switching import OPTIONS, EnableTier, limit_value
+    from logctl.admin.topics.changes import combined
+    from logctl.admin.topics.matching import NOT_COMPACTED, for_topics
 
     given = zip(OPTIONS, (local_retention, local_size, retention, retention_size), strict=True)
     limits = {setting: limit_value(setting, text) for setting, text in given if text is not None}
-    return _for_each("enable", [EnableTier(topic, limits) for topic in dict.fromkeys(topics)])
+
+    def build(names: tuple[str, ...]) -> Operation:
+        return combined("enable tiered storage for", [EnableTier(name, limits) for name in names])
+
+    return for_topics(topics, matching, build, only=NOT_COMPACTED)
 
 
 @change(actions="tier.configure config.change", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
 def disable(
-    topics: Topics,
+    topics: Topics = (),
     *,
+    matching: MatchingTopics = (),
     delete: Annotated[
         bool, Argument("Also delete the remote segments; records that are not on the brokers' disks are lost.")
     ] = False,
-) -> Operation:
+) -> Operation | Unresolved:
     """Stop the uploads of topics, and keep their remote records readable.
 
     The local retention is reset, so new records stay on the disks until the total retention deletes them. With
@@ -152,18 +161,26 @@ def disable(
     background. That cannot be undone.
     """
     from logctl.admin.tier.switching import DisableTier
+    from logctl.admin.topics.changes import combined
+    from logctl.admin.topics.matching import TIERED, for_topics
 
-    return _for_each("disable", [DisableTier(topic, delete) for topic in dict.fromkeys(topics)])
+    def build(names: tuple[str, ...]) -> Operation:
+        return combined("disable tiered storage for", [DisableTier(name, delete) for name in names])
+
+    return for_topics(topics, matching, build, only=TIERED)
 
 
-@change(actions="repair.upload", example={"topics": ["orders"]}, restricted_by=("topics",))
+@change(actions="repair.upload", example={"topics": ["orders"]}, restricted_by=(("topics", "matching"),))
 def repair(
     topics: TieredTopics = (),
     *,
+    matching: Annotated[
+        tuple[str, ...], Argument("Repair the tiered topics that match this shell pattern.", "PATTERN")
+    ] = (),
     tier: _ReportedStore = None,
     tier_config: _StoreSettings = None,
     read_all: _ReadAll = False,
-) -> Unresolved:
+) -> Operation | Unresolved:
     """Upload missing and damaged objects again from any replica that still has the segment.
 
     Verifies the store as `logctl tier verify` does, and reads every segment in full that a broker still has. A broker
@@ -173,8 +190,12 @@ def repair(
     Exits with 0 if no fault remains, 1 if nothing could be repaired, and 4 if some faults remain.
     """
     from logctl.admin.tier.repair import RepairRequest
+    from logctl.admin.topics.matching import TIERED, for_topics
 
-    return RepairRequest(topics, tier, tier_config or {}, read_all)
+    def build(names: tuple[str, ...]) -> Unresolved:
+        return RepairRequest(names, tier, tier_config or {}, read_all)
+
+    return for_topics(topics, matching, build, only=TIERED, is_optional=True, takes_patterns=True)
 
 
 @change(
@@ -240,10 +261,3 @@ def restore(
         return UnnamedRestore(tier, tier_config or {})
     create = CreateTopic(topic if name is None else name, partitions, replication_factor, plain_settings(config or {}))
     return RestoreRequest(topic, topic_id, tier, tier_config or {}, create, skip_damaged, up_to_segment)
-
-
-def _for_each(verb: str, operations: list[Operation]) -> Operation:
-    from logctl.admin.topics.changes import CombinedOperation
-
-    title = f"{verb} tiered storage for {len(operations)} topics"
-    return operations[0] if len(operations) == 1 else CombinedOperation(title, tuple(operations))

@@ -10,6 +10,7 @@ from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, 
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.catalogue.topic_arguments import (
     ExcludeInternal,
+    MatchingTopics,
     NewPartitions,
     StartGroups,
     TopicPatterns,
@@ -271,7 +272,7 @@ def create(
     Replaces kafka-topics --create.
     """
     from logctl.admin.configs.input import plain_settings
-    from logctl.admin.topics.changes import CombinedOperation, CreateTopic
+    from logctl.admin.topics.changes import CreateTopic, combined
     from logctl.admin.topics.partitions import parse_assignment
 
     brokers = parse_assignment(replica_assignment)
@@ -280,7 +281,7 @@ def create(
         CreateTopic(name, partitions, replication_factor, settings, brokers, if_not_exists)
         for name in dict.fromkeys(topics)
     ]
-    return each[0] if len(each) == 1 else CombinedOperation(f"create {len(each)} topics", tuple(each))
+    return combined("create", each)
 
 
 @change(
@@ -289,8 +290,9 @@ def create(
     example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}},
 )
 def alter(
-    topic: TopicName,
+    topic: Annotated[str | None, Argument("The topic's name.", "TOPIC", also=("--topic",))] = None,
     *,
+    matching: MatchingTopics = (),
     partitions: Annotated[int | None, Argument("The new total number of partitions.", "TOTAL")] = None,
     replica_assignment: NewPartitions = None,
     start_groups: StartGroups = None,
@@ -300,8 +302,8 @@ def alter(
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
     allow: Allow = (),
-) -> Operation:
-    """Add partitions to a topic, or change its settings or replication factor.
+) -> Operation | Unresolved:
+    """Add partitions to topics, or change their settings or replication factor.
 
     After partitions are added, a key may map to another partition. --replication-factor cannot be combined with other
     changes. It copies replicas with the throttle and safety checks of `logctl reassign execute`, and waits until they
@@ -309,8 +311,11 @@ def alter(
     """
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.topics.alter import AlterTopic
+    from logctl.admin.topics.changes import combined
+    from logctl.admin.topics.matching import for_topics
     from logctl.admin.topics.partitions import parse_assignment
 
+    named = (topic,) if topic else ()
     settings: dict[str, str | None] = {**plain_settings(config or {})}
     for name in delete_config:
         if name in settings:
@@ -323,13 +328,21 @@ def alter(
                 "--replication-factor cannot be combined with other changes to the topic",
                 "run `logctl topic alter` twice: once with --replication-factor, and once without",
             )
-        return _change_replication_factor(topic, replication_factor, throttle, per_broker, allow)
+        return for_topics(
+            named,
+            matching,
+            lambda names: _change_replication_factor(names, replication_factor, throttle, per_broker, allow),
+        )
     if (throttle, per_broker, allow) != (None, PER_BROKER, ()):
         raise UsageError(
             "--throttle, --per-broker and --allow apply only with --replication-factor",
             "add --replication-factor, or omit --throttle, --per-broker and --allow",
         )
-    return AlterTopic(topic, partitions, brokers, settings, start_groups)
+
+    def build(names: tuple[str, ...]) -> Operation:
+        return combined("alter", [AlterTopic(name, partitions, brokers, settings, start_groups) for name in names])
+
+    return for_topics(named, matching, build)
 
 
 @change(
@@ -350,11 +363,11 @@ def set_rf(
 
     New replicas are placed in other racks first. Replicas that are out of sync or share a rack are removed first.
     """
-    return _change_replication_factor(topic, factor, throttle, per_broker, allow)
+    return _change_replication_factor((topic,), factor, throttle, per_broker, allow)
 
 
 def _change_replication_factor(
-    topic: str, factor: int, throttle: str | None, per_broker: int, allow: tuple[str, ...]
+    topics: tuple[str, ...], factor: int, throttle: str | None, per_broker: int, allow: tuple[str, ...]
 ) -> Operation:
     from logctl.admin.moves.continuation import ContinuableMoves
     from logctl.admin.moves.goals import MoveGoal
@@ -362,7 +375,7 @@ def _change_replication_factor(
     from logctl.admin.moves.reassign import Reassign
 
     pace = pace_or_default(throttle, None, per_broker, allow)
-    return ContinuableMoves(Reassign(MoveGoal(factors={topic: factor}), pace))
+    return ContinuableMoves(Reassign(MoveGoal(factors=dict.fromkeys(topics, factor)), pace))
 
 
 @change(
@@ -441,6 +454,7 @@ def clone(
 def trim(
     topics: Places = (),
     *,
+    matching: MatchingTopics = (),
     before_offset: Annotated[int | None, Argument("Delete the records before this offset.", "OFFSET")] = None,
     before: Annotated[
         str | None,
@@ -457,8 +471,8 @@ def trim(
     confirmation or -y. A compacted topic gets the policy `delete`, without retention limits, for the time of the
     deletion. Replaces kafka-delete-records.
     """
-    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
+    from logctl.admin.topics.matching import for_topic_partitions
     from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
 
@@ -467,14 +481,12 @@ def trim(
             "select the records to delete with one of --before-offset, --before, --to-latest, --offset-json-file"
         )
     if offset_json_file is not None:
-        if topics:
-            raise UsageError("--offset-json-file cannot be combined with topic names")
+        if topics or matching:
+            raise UsageError("--offset-json-file cannot be combined with topic names or --matching")
         text = read_text(offset_json_file, "--offset-json-file")
         return TrimAsListed(read_cuts(text, source_name(offset_json_file)))
-    if not topics:
-        raise UsageError("no topic was named", "name the topics or partitions to delete records from")
     cut = cut_of(before_offset, before)
-    return for_partitions(topics, lambda words: TrimBefore(parse_places(words), cut), is_strict=True)
+    return for_topic_partitions(topics, matching, lambda words: TrimBefore(parse_places(words), cut), is_strict=True)
 
 
 @change(actions="topic.delete", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})

@@ -13,6 +13,9 @@ TopicRegex = Annotated[
     str | None,
     Argument("Select topics by name or regular expression, as in Apache Kafka's tools.", "REGEX,...", "--topic"),
 ]
+MatchingTopics = Annotated[
+    tuple[str, ...], Argument("Select the topics that match this shell pattern, except internal topics.", "PATTERN")
+]
 ExcludeInternal = Annotated[bool, Argument("Leave out internal topics, such as __consumer_offsets.")]
 PartitionNumbers = Annotated[
     tuple[int, ...], Argument("Select only the partition with this number.", option="--partition", aliases=("-p",))

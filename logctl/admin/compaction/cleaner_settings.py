@@ -36,6 +36,7 @@ from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
 from logctl.client.description import ClusterFact, Support, Trait, description_of
+from logctl.client.names import matching_hint
 from logctl.client.positions import TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed
@@ -360,7 +361,7 @@ class RestoreCleaning(NamedTuple):
         triggers = open_triggers(session.cluster.refresh(session.deadline).cluster_id)
         refuse_running(triggers, self.topics)
         for pattern in filter(may_be_pattern, self.topics):
-            session.front_end.warn(f"{pattern} selects nothing: give topic names, or none to restore all topics")
+            session.front_end.warn(f"{pattern} selects nothing: {matching_hint(pattern)}")
         chosen = [topic for topic in self.topics or triggers if topic in triggers and triggers[topic].pid is None]
         return CloseTriggers({topic: triggers[topic] for topic in chosen})
 

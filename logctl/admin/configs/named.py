@@ -8,10 +8,11 @@ from typing import Final, NamedTuple
 from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
 from logctl.admin.contexts.session import Session
+from logctl.admin.topics.matching import match_topics
 from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
-from logctl.client.names import refuse_patterns
+from logctl.client.names import is_internal, refuse_patterns
 from logctl.common.errors import UsageError
-from logctl.common.patterns import is_pattern, matching, require_matches
+from logctl.common.patterns import is_pattern
 
 _WAYS: Final = (
     "use --topic NAME, --broker ID, --broker-defaults, --group NAME, --client-metrics NAME or --broker-logger ID"
@@ -49,20 +50,22 @@ class Named(NamedTuple):
         refuse_patterns([entity.name for entity in self.entities if entity.kind == "topic"], "--topics-matching")
 
     def to_change(self, session: Session) -> list[Entity]:
-        """What to change. Raises OperationFailed."""
-        return self._with_matching(session, dict.fromkeys(self.entities))
+        """Return the entities to change, and warn of internal topics that a pattern adds. Raises OperationFailed."""
+        return self._with_matching(session, dict.fromkeys(self.entities), is_change=True)
 
-    def _with_matching(self, session: Session, found: dict[Entity, None]) -> list[Entity]:
+    def _with_matching(self, session: Session, found: dict[Entity, None], *, is_change: bool = False) -> list[Entity]:
         for pattern in self.patterns:
-            found.update(dict.fromkeys(_matching(session, pattern)))
+            found.update(dict.fromkeys(_matching(session, pattern, is_change=is_change)))
         return list(found)
 
 
-def _matching(session: Session, pattern: str) -> list[Entity]:
-    known = {entity.name: entity for entity in existing(session.cluster, "topic", session.deadline)}
-    for sentence in require_matches([pattern], known, "topic"):
+def _matching(session: Session, pattern: str, *, is_change: bool = False) -> list[Entity]:
+    topics = {topic.name: topic for topic in session.cluster.refresh(session.deadline, None).topics}
+    matched = match_topics([pattern], topics)
+    internal = [name for name in matched.names if is_change and is_internal(topics[name])]
+    for sentence in (*matched.warnings, *(f"{pattern} also selects the internal topic {name}" for name in internal)):
         session.cluster.warn_operator(sentence)
-    return [known[name] for name in matching(known, [pattern])]
+    return [Entity("topic", name) for name in matched.names]
 
 
 def named_by(names: Mapping[str, Sequence[str]], patterns: Sequence[str] = (), broker_defaults: bool = False) -> Named:

@@ -14,13 +14,14 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, S
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
+from logctl.admin.topics.matching import match_topics
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
-from logctl.client.names import or_near, refuse_patterns
+from logctl.client.names import matching_hint, or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.patterns import checked_patterns, matches
+from logctl.common.patterns import is_pattern
 
 _NAMED = 8
 """So many partitions a sentence names; the others are in the list of changes."""
@@ -149,13 +150,14 @@ class CloneOffsets(NamedTuple):
                 "the offsets of share groups cannot be copied",
                 "run `logctl group reset` to set a share group's offsets",
             )
-        noun, hint = f"topic of group {self.source}", "run `logctl group lag` to list committed offsets"
-        findings = checked_patterns(self.patterns, (topic for topic, _ in positions(source)), noun)
-        warnings = tuple(finding.sentence for finding in findings)
-        held = {at: offset for at, offset in positions(source).items() if self._includes(at[0])}
+        held = positions(source)
+        topics = {topic for topic, _ in held}
+        named = [topic for topic in self.topics if topic in topics]
+        names, _, warnings = match_topics(self.patterns, topics, named=named, owner=f"group {self.source}")
+        if self.topics or self.patterns:
+            held = {at: offset for at, offset in held.items() if at[0] in names}
         if not held:
-            if findings:
-                raise findings[0].refusal(hint)
+            hint = "run `logctl group lag` to list committed offsets"
             raise OperationFailed(f"group {self.source} has no committed offsets to copy", hint)
         current = positions(target)
         new = {at: offset for at, offset in held.items() if current.get(at) != offset}
@@ -171,22 +173,19 @@ class CloneOffsets(NamedTuple):
             title, changes=(change,), steps=(step,), warnings=warnings, cluster_id=snapshot.cluster_id, wants=wants
         )
 
-    def _includes(self, topic: str) -> bool:
-        everything = not (self.topics or self.patterns)
-        return everything or topic in self.topics or matches(topic, self.patterns)
-
 
 # -- forgetting --------------------------------------------------------------------------------------------------------
 
 
 class DeleteOffsets(NamedTuple):
-    """Delete a group's committed offsets in these topics (partitions None: all of them) or, with none, in all.
-    `existing`: the groups there are, for suggestions."""
+    """Delete a group's committed offsets in these topics (partitions None: all of them) and in the topics that match
+    `patterns`; with neither, in all topics. `existing`: the groups there are, for suggestions."""
 
     group: str
     scope: tuple[tuple[str, tuple[int, ...] | None], ...] = ()
     existing: tuple[str, ...] = ()
     if_exists: bool = False
+    patterns: tuple[str, ...] = ()
 
     def check(self) -> None:
         """Accept any scope."""
@@ -206,7 +205,9 @@ class DeleteOffsets(NamedTuple):
                 return Plan(title, notes=(f"group {self.group} does not exist",), cluster_id=snapshot.cluster_id)
             raise unknown_group(self.group, self.existing)
         current = positions(state)
-        gone = [at for at in current if self._includes(at)]
+        topics, missing_ok = {topic for topic, _ in current}, self.if_exists or bool(self.scope)
+        names, _, warnings = match_topics(self.patterns, topics, missing_ok=missing_ok, owner=f"group {self.group}")
+        gone = [at for at in current if at[0] in names or self._includes(at)]
         read = [at for at in gone if key(at) in state["reads"]]
         if read:
             reader = state["reads"][key(read[0])]
@@ -217,8 +218,8 @@ class DeleteOffsets(NamedTuple):
             )
         notes = tuple(self._absent(current))
         if not gone:
-            notes = notes or (f"group {self.group} has no committed offsets",)
-            return Plan(title, notes=notes, cluster_id=snapshot.cluster_id)
+            notes = notes or (f"group {self.group} has no committed offsets{' in matching topics' * bool(current)}",)
+            return Plan(title, notes=notes, warnings=warnings, cluster_id=snapshot.cluster_id)
         kind = state["type"]
         if kind == SHARE:
             self._check_whole_topics(current, gone)
@@ -239,18 +240,26 @@ class DeleteOffsets(NamedTuple):
             None if kind == SHARE else undo,
         )  # fmt: skip
         return Plan(
-            title, changes=(change,), steps=(step,), notes=notes, cluster_id=snapshot.cluster_id, wants=self.wants()
+            title,
+            changes=(change,),
+            steps=(step,),
+            notes=notes,
+            warnings=warnings,
+            cluster_id=snapshot.cluster_id,
+            wants=self.wants(),
         )
 
     def _includes(self, at: TopicPartition) -> bool:
-        return not self.scope or any(
+        return not (self.scope or self.patterns) or any(
             at[0] == topic and (numbers is None or at[1] in numbers) for topic, numbers in self.scope
         )
 
     def _absent(self, current: Mapping[TopicPartition, int]) -> Iterable[str]:
         topics = {at[0] for at in current}
         for topic, numbers in self.scope:
-            if numbers is None and topic not in topics:
+            if is_pattern(topic):
+                yield f"{topic} selects nothing: {matching_hint(topic, '--topics-matching')}"
+            elif numbers is None and topic not in topics:
                 yield or_near(f"group {self.group} has no committed offset in topic {topic}", [topic], topics)
             for number in numbers or ():
                 if (topic, number) not in current:

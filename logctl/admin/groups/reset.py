@@ -78,7 +78,7 @@ class ResetGroups(NamedTuple):
     what each partition holds; `times`: the offset of the time (-1 for none so new); `filed`: the offsets of the file.
     `skip_live`: groups with members are passed over with a warning, instead of refused. `existing`: the groups there
     are, for suggestions. `remove_members`: members are removed in the step that sets the offsets. `pending`: the
-    groups and partitions for which an open transaction has an offset."""
+    groups and partitions for which an open transaction has an offset. `matched`: as in `ResetScope`."""
 
     names: tuple[str, ...]
     target: ResetTarget
@@ -91,6 +91,7 @@ class ResetGroups(NamedTuple):
     remove_members: bool = False
     pending: frozenset[tuple[str, TopicPartition]] = frozenset()
     warnings: tuple[str, ...] = ()
+    matched: Mapping[str, Sequence[TopicPartition]] = MappingProxyType({})
 
     def check(self) -> None:
         """Raise UsageError if there is no group to reset."""
@@ -107,6 +108,9 @@ class ResetGroups(NamedTuple):
         notes, warnings = [], list(self.warnings)
         for name in self.names:
             state = state_of_group(snapshot, name)
+            if name in self.matched and not (self.matched[name] or self.places):
+                notes.append(f"group {name} has no committed offsets in matching topics")
+                continue
             if state is not None and is_live(state) and not self.remove_members:
                 refused = live_group(name, state)
                 if not self.skip_live:
@@ -167,7 +171,7 @@ class ResetGroups(NamedTuple):
         if self.target.to is ResetTo.FILE:
             return list(self.filed.get(name, ()))
         if self.places is not None:
-            return self.places
+            return list(dict.fromkeys([*self.places, *self.matched.get(name, ())]))
         if state is None:
             raise unknown_group(name, self.existing)
         return list(current)
@@ -221,11 +225,13 @@ def with_removal(change: Change, step: Step, state: Mapping[str, Any]) -> tuple[
 
 
 class ResetScope(NamedTuple):
-    """What is meant: groups, and topics with some of their partitions; None: those the groups have positions in."""
+    """What is meant: groups, and topics with some of their partitions; None: those the groups have positions in.
+    `matched`: further partitions of each group, which patterns of topics have selected."""
 
     names: tuple[str, ...]
     topics: tuple[tuple[str, tuple[int, ...] | None], ...] | None = None
     skip_live: bool = False
+    matched: Mapping[str, Sequence[TopicPartition]] = MappingProxyType({})
 
 
 def prepare(
@@ -246,8 +252,10 @@ def prepare(
         places = tuple(asked)
         of_group = {name: list(offsets) for name, offsets in filed.items()}
     elif scope.topics is not None:
-        places = there = tuple(_partitions(cluster, scope.topics, deadline))
-        of_group = {name: list(there) for name in scope.names}
+        places = tuple(_partitions(cluster, scope.topics, deadline))
+        further = sorted({at for partitions in scope.matched.values() for at in partitions} - {*places})
+        there = places + _existing(cluster, further, deadline)
+        of_group = {name: sorted({*places, *scope.matched.get(name, ())}) for name in scope.names}
     else:
         seen = group_states(cluster, scope.names, deadline)
         of_group = {name: list(positions(state)) for name, state in seen.states.items()}
@@ -262,7 +270,9 @@ def prepare(
     meant = None if scope.topics is None else places
     readable = {name: [at for at in partitions if at in held] for name, partitions in of_group.items()}
     pending = pending_offsets(cluster, readable, deadline)
-    return ResetGroups(scope.names, target, meant, held, times, filed, scope.skip_live, pending=pending)
+    return ResetGroups(
+        scope.names, target, meant, held, times, filed, scope.skip_live, pending=pending, matched=scope.matched
+    )
 
 
 def _existing(cluster: Cluster, places: Sequence[TopicPartition], deadline: Deadline) -> tuple[TopicPartition, ...]:

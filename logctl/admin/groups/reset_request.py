@@ -9,10 +9,11 @@ from typing import NamedTuple
 from logctl.admin.changes.brief_warnings import merged_by_partition
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.chosen import ChosenGroups
-from logctl.admin.groups.groups import group_names
+from logctl.admin.groups.groups import group_names, unknown_group
 from logctl.admin.groups.members import wait_until_empty
-from logctl.admin.groups.operations import state_of_group
+from logctl.admin.groups.operations import positions, state_of_group
 from logctl.admin.groups.reset import (
     ResetGroups,
     ResetScope,
@@ -23,7 +24,9 @@ from logctl.admin.groups.reset import (
 )
 from logctl.admin.listings.units import time_reading
 from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
+from logctl.admin.topics.matching import match_topics
 from logctl.admin.wording import listed
+from logctl.client.names import refuse_patterns
 from logctl.client.positions import TopicPartition, parse_time_ms
 from logctl.common.durations import iso_span_ms, parse_duration_s
 from logctl.common.errors import UsageError
@@ -32,7 +35,8 @@ from logctl.common.errors import UsageError
 class ResetRequest(NamedTuple):
     """Move the groups chosen to `target`. `topics`: with some of their partitions; None: those that each group has a
     position in. `file`: where the offsets are, for a reset to those of a file. `wait`: until no group has members.
-    `remove_members`: instead, the members are removed just before the offsets are set.
+    `remove_members`: instead, the members are removed just before the offsets are set. `patterns` add each group's
+    offsets, or those of the file, in the matching topics.
     """
 
     chosen: ChosenGroups
@@ -41,10 +45,12 @@ class ResetRequest(NamedTuple):
     file: str | None = None
     wait: bool = False
     remove_members: bool = False
+    patterns: tuple[str, ...] = ()
 
     def check(self) -> None:
         """Raise UsageError for an invalid selection of groups, or for options that exclude each other."""
         self.chosen.check()
+        refuse_patterns((topic for topic, _ in self.topics or ()), "--topics-matching")
         if self.remove_members and (self.wait or self.chosen.every):
             raise UsageError("--remove-members cannot be combined with --wait or --all-groups")
 
@@ -59,20 +65,44 @@ class ResetRequest(NamedTuple):
         filed: Mapping[str, Mapping[TopicPartition, int]] = {}
         warnings: list[str] = []
         if self.file is not None:
-            filed = self._selected(read_offsets_file(self.file, names, warnings.append))
+            filed = self._selected(read_offsets_file(self.file, names, warnings.append), warnings)
             names = tuple(filed)
+        matched = self._matched_offsets(session, names, warnings) if self.patterns and self.file is None else {}
         if self.target.to is ResetTo.TIME:
             session.front_end.note(time_reading(self.target.value))
-        scope = ResetScope(names, self.topics, skip_live=self.chosen.every)
+        scope = ResetScope(names, self.topics, skip_live=self.chosen.every, matched=matched)
         reset = prepare(session.cluster, scope, self.target, filed, session.deadline)
         existing = group_names(session.cluster, session.deadline)
         return reset._replace(existing=existing, remove_members=self.remove_members, warnings=tuple(warnings))
 
-    def _selected(self, filed: dict[str, dict[TopicPartition, int]]) -> dict[str, dict[TopicPartition, int]]:
+    def _matched_offsets(
+        self, session: Session, names: tuple[str, ...], warnings: list[str]
+    ) -> dict[str, list[TopicPartition]]:
+        """Return the partitions of matching topics in which each group has an offset."""
+        seen = group_states(session.cluster, names, session.deadline)
+        for error in seen.failures.values():
+            raise error
+        if not self.topics and (absent := [name for name in names if name not in seen.states]):
+            raise unknown_group(absent[0], group_names(session.cluster, session.deadline))
+        offsets = {name: positions(state) for name, state in seen.states.items()}
+        topics = self._matching(offsets, f"group {names[0]}" if len(names) == 1 else "the groups", warnings)
+        return {name: [at for at in held if at[0] in topics] for name, held in offsets.items()}
+
+    def _matching(
+        self, offsets: Mapping[str, Mapping[TopicPartition, int]], owner: str, warnings: list[str]
+    ) -> set[str]:
+        topics = {topic for held in offsets.values() for topic, _ in held}
+        matched = match_topics(self.patterns, topics, missing_ok=bool(self.topics), owner=owner)
+        warnings.extend(matched.warnings)
+        return set(matched.names)
+
+    def _selected(
+        self, filed: dict[str, dict[TopicPartition, int]], warnings: list[str]
+    ) -> dict[str, dict[TopicPartition, int]]:
         """Return the file's offsets in the selected partitions. Raises UsageError if the file has none there."""
         if self.topics is None:
             return filed
-        numbers = dict(self.topics)
+        numbers = dict(self.topics) | dict.fromkeys(self._matching(filed, "the file", warnings))
         selected: dict[str, dict[TopicPartition, int]] = {}
         for group, offsets in filed.items():
             for (topic, number), offset in offsets.items():
@@ -127,15 +157,19 @@ def moment(time_text: str | None, ago: str | None) -> list[ResetTarget | None]:
 
 
 def topics_of(
-    topics: Sequence[str], all_topics: bool, *, from_file: bool = False
+    topics: Sequence[str], all_topics: bool, *, patterns: Sequence[str] = (), from_file: bool = False
 ) -> tuple[tuple[str, tuple[int, ...] | None], ...] | None:
     """Return the selected topics with some of their partitions; None for all that the groups have positions in. Raises
     UsageError."""
     if topics and all_topics:
         raise UsageError("--topic and --all-topics exclude each other")
-    if not (topics or all_topics or from_file):
-        raise UsageError("no topic was named", "give --topic TOPIC (may be repeated), or --all-topics")
-    return parse_scope(topics) if topics else None
+    if patterns and all_topics:
+        raise UsageError("--topics-matching and --all-topics exclude each other")
+    if not (topics or patterns or all_topics or from_file):
+        raise UsageError(
+            "no topic was named", "give --topic TOPIC (may be repeated), --topics-matching PATTERN, or --all-topics"
+        )
+    return parse_scope(topics) if topics or patterns else None
 
 
 def positions_text(reset: ResetGroups, session: Session) -> str:

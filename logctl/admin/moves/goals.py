@@ -59,8 +59,9 @@ class MoveGoal(NamedTuple):
         parts = [f"move {topics} to {brokers}"] if self.to_brokers else []
         parts += [f"drain broker {broker}" for broker in self.drain]
         parts += [f"replace broker {old} by {new}" for old, new in self.replace.items()]
-        for name, count in self.factors.items():
-            subject = f" of topic {name}" if name != SELECTED else ""
+        for count in dict.fromkeys(self.factors.values()):
+            names = [name for name, factor in self.factors.items() if factor == count]
+            subject = "" if SELECTED in names else f" of topic{'s' * (len(names) > 1)} {listed(names)}"
             parts.append(f"change the replication factor{subject} to {count}")
         measures = f"{self.by} and {self.then_by}" if self.then_by else self.by
         wishes = {"repair racks": self.repair_racks, f"balance {measures}": self.by, "balance leaders": self.leaders}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
@@ -14,7 +14,8 @@ from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.topics import TopicSelection, no_match
+from logctl.admin.topics.matching import match_topics
+from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.wording import counted
 from logctl.client.admin.topics import (
     PENDING_HINT,
@@ -29,7 +30,6 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import AlreadyExists, Declined, LogctlError, OperationFailed, StalePlan, UsageError
-from logctl.common.patterns import checked_patterns
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 from logctl.wire.primitives import ZERO_UUID, uuid_from_text
 
@@ -88,6 +88,12 @@ class CombinedOperation(NamedTuple):
             wants=merged([plan.wants for plan in plans if plan.steps]),
             summary=tuple(line for plan in plans for line in plan.summary),
         )
+
+
+def combined(verb: str, operations: Sequence[Operation]) -> Operation:
+    """Join the operations of several topics under a title such as 'create 3 topics'."""
+    title = f"{verb} {len(operations)} topics"
+    return operations[0] if len(operations) == 1 else CombinedOperation(title, tuple(operations))
 
 
 def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
@@ -383,22 +389,21 @@ class DeleteTopics(NamedTuple):
         absent = [name for name in self.names if name not in snapshot.topics]
         if absent and not self.if_exists:
             raise unknown_topics(absent, snapshot.names or tuple(snapshot.topics))
-        matched = [name for name in sorted(snapshot.topics) if name not in self.names and self._matches(name)]
-        chosen = [snapshot.topics[name] for name in (*self.names, *matched) if name in snapshot.topics]
-        findings = TopicSelection(regex=self.regex).findings(snapshot.topics)
-        findings += checked_patterns(self.patterns, snapshot.topics, "topic")
-        if self._searches and not (chosen or self.if_exists):
-            raise no_match(findings)
-        present = [topic for topic in chosen if self.internal or not topic.internal]
-        if any(topic.internal for topic in chosen if topic.name in self.names) and not self.internal:
-            raise _not_ours(next(topic.name for topic in chosen if topic.internal))
+        spared = set() if self.internal else {name for name, topic in snapshot.topics.items() if topic.internal}
+        named = [name for name in self.names if name in snapshot.topics]
+        matched = match_topics(
+            self.patterns, snapshot.topics, named=named, internal=spared, regex=self.regex, missing_ok=self.if_exists
+        )
+        if refused := [name for name in named if name in spared]:
+            raise _not_ours(refused[0])
+        present = [snapshot.topics[name] for name in matched.names]
         return Plan(
             self._title(present),
             changes=tuple(Change(Resource("topic", topic.name), _brief(topic), None) for topic in present),
             steps=tuple(_deletion(topic) for topic in present),
-            notes=(*(f"topic {name} does not exist" for name in absent), *self._spared(chosen, present)),
+            notes=(*(f"topic {name} does not exist" for name in absent), *matched.notes),
             warnings=(
-                *(finding.sentence for finding in findings),
+                *matched.warnings,
                 *(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
             ),
             cluster_id=snapshot.cluster_id,
@@ -409,17 +414,11 @@ class DeleteTopics(NamedTuple):
     def _searches(self) -> bool:
         return bool(self.patterns) or self.regex is not None
 
-    def _matches(self, name: str) -> bool:
-        return self._searches and TopicSelection(self.patterns, self.regex).includes(name, False)
-
     def _title(self, present: list[Topic]) -> str:
         only = self.names[0] if len(self.names) == 1 and not self._searches else None
         if only is None and len(present) == 1:
             only = present[0].name
         return "delete " + (f"topic {only}" if only is not None else counted(len(present), "topic"))
-
-    def _spared(self, chosen: list[Topic], present: list[Topic]) -> list[str]:
-        return [f"topic {topic.name} is an internal topic and is skipped" for topic in chosen if topic not in present]
 
 
 def _not_ours(name: str) -> Declined:

@@ -127,9 +127,11 @@ def selection_of(
     return TopicSelection(tuple(names), regex, internal, topic_id, missing_ok)
 
 
-def no_match(findings: Sequence[PatternFinding]) -> OperationFailed:
-    """Return the refusal for patterns that no topic matches."""
-    hint = next((finding.hint for finding in findings if finding.hint), "run `logctl topic list` to list the topics")
+def no_match(
+    findings: Sequence[PatternFinding], hint: str = "run `logctl topic list` to list the topics"
+) -> OperationFailed:
+    """Return the refusal for patterns that no topic matches. `hint` is used if no finding has a hint."""
+    hint = next((finding.hint for finding in findings if finding.hint), hint)
     return OperationFailed("; ".join(finding.message for finding in findings) or "no topic matches", hint)
 
 

@@ -34,8 +34,9 @@ class CompactCommands(Commands):
 
     def trigger(
         self,
-        topics: Names,
+        topics: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         partition: Numbers = OMITTED,
         wait: bool = False,
         close_segments: bool = False,
@@ -46,6 +47,7 @@ class CompactCommands(Commands):
 
         Args:
             topics: The names of the compacted topics.
+            matching: Select the topics that match this shell pattern, except internal topics.
             partition: Compact only this partition.
             wait: Wait until compaction has finished.
             close_segments: Also compact the newest records of partitions that get no writes. logctl nodes always do.
@@ -55,6 +57,8 @@ class CompactCommands(Commands):
     def restore(
         self,
         topics: Names = OMITTED,
+        *,
+        matching: Names = OMITTED,
     ) -> Plan:
         """Restore the topic settings that an interrupted `logctl compact trigger` left changed.
 
@@ -62,5 +66,6 @@ class CompactCommands(Commands):
 
         Args:
             topics: The names of the compacted topics.
+            matching: Select the topics that match this shell pattern, except internal topics.
         """
         return self._change("compact restore", locals())

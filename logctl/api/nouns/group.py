@@ -150,6 +150,7 @@ class GroupCommands(Commands):
         matching: Names = OMITTED,
         all_groups: bool = False,
         topic: Names = OMITTED,
+        topics_matching: Names = OMITTED,
         all_topics: bool = False,
         to_earliest: bool = False,
         to_latest: bool = False,
@@ -171,6 +172,7 @@ class GroupCommands(Commands):
             matching: Select all groups that match this shell pattern.
             all_groups: Select all groups that have no members.
             topic: Select the group's offsets in this topic, or in some of its partitions.
+            topics_matching: Select the group's offsets in the topics that match this shell pattern.
             all_topics: Select all topics in which the group has committed offsets.
             to_earliest: Reset to the earliest offset of each partition.
             to_latest: Reset to the latest offset of each partition.
@@ -232,6 +234,7 @@ class GroupCommands(Commands):
         group: str,
         *,
         topic: Names = OMITTED,
+        topics_matching: Names = OMITTED,
         all_topics: bool = False,
         if_exists: bool = False,
     ) -> Plan:
@@ -242,6 +245,7 @@ class GroupCommands(Commands):
         Args:
             group: The group's name.
             topic: Select the group's offsets in this topic, or in some of its partitions.
+            topics_matching: Select the group's offsets in the topics that match this shell pattern.
             all_topics: Select all topics in which the group has committed offsets.
             if_exists: Do not fail if the group does not exist.
         """

@@ -50,6 +50,7 @@ class LogdirCommands(Commands):
         self,
         partitions: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         broker: int,
         to: File | None = None,
         throttle: Size | None = None,
@@ -61,6 +62,7 @@ class LogdirCommands(Commands):
 
         Args:
             partitions: Topics, each with optional partition numbers, such as orders or orders:0,1.
+            matching: Select the topics that match this shell pattern, except internal topics.
             broker: Id of the broker that holds the replicas to move.
             to: The log directory to move the replicas to.
             throttle: Throttle copying between log directories, in bytes per second, such as 50MiB.

@@ -50,6 +50,7 @@ class PartitionCommands(Commands):
         self,
         partitions: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         preferred: bool = False,
         unclean: bool = False,
         all: bool = False,
@@ -61,6 +62,7 @@ class PartitionCommands(Commands):
 
         Args:
             partitions: Topics, each with optional partition numbers, such as orders or orders:0,1.
+            matching: Select the topics that match this shell pattern, except internal topics.
             preferred: Elect each partition's preferred (first) replica, if it is in sync.
             unclean: Elect an out-of-sync replica for partitions without a leader: RECORDS ARE LOST.
             all: Elect leaders for all partitions of the cluster.
@@ -70,8 +72,9 @@ class PartitionCommands(Commands):
 
     def transfer_leader(
         self,
-        partitions: Names,
+        partitions: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         to: int,
     ) -> Plan:
         """Make a broker the preferred leader of partitions, and elect it. Nothing is copied.
@@ -80,6 +83,7 @@ class PartitionCommands(Commands):
 
         Args:
             partitions: Topics, each with optional partition numbers, such as orders or orders:0,1.
+            matching: Select the topics that match this shell pattern, except internal topics.
             to: Id of the broker that becomes the leader; the broker must have an in-sync replica.
         """
         return self._change("partition transfer-leader", locals())

@@ -21,6 +21,7 @@ class ReassignCommands(Commands):
         self,
         *,
         topic: Names = OMITTED,
+        topics_matching: Names = OMITTED,
         to_brokers: Numbers = OMITTED,
         balance: Literal["bytes", "replicas", "rate", "bytes,rate"] | None = None,
         drain: Numbers = OMITTED,
@@ -42,13 +43,14 @@ class ReassignCommands(Commands):
 
         Args:
             topic: Move and balance only this topic: a name or a shell pattern ('order*').
-            to_brokers: Spread the replicas and leaders of the --topic topics evenly over these brokers, such as 4,5,6,
+            topics_matching: Select the topics that match this shell pattern, except internal topics.
+            to_brokers: Spread the replicas and leaders of the selected topics evenly over these brokers, such as 4,5,6,
                 and over their racks. The replication factor stays.
             balance: Spread each topic's replicas evenly, then balance the brokers by bytes, replica count or write
                 rate. 'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced.
             drain: Move all replicas off this broker.
             replace: Move all replicas of BROKER, which may be down, to NEW-BROKER.
-            replication_factor: Change the replication factor of TOPIC, or of the --topic topics, to N.
+            replication_factor: Change the replication factor of TOPIC, or of the selected topics, to N.
             repair_racks: Spread each partition's replicas evenly across racks.
             leaders: Balance preferred leaders over the brokers: per topic, then in total.
             tolerance: Percentage by which a broker's bytes, replicas, write rate or leaders may differ from an even
@@ -127,6 +129,7 @@ class ReassignCommands(Commands):
         file: File | None = None,
         *,
         topic: Names = OMITTED,
+        topics_matching: Names = OMITTED,
         to_brokers: Numbers = OMITTED,
         balance: Literal["bytes", "replicas", "rate", "bytes,rate"] | None = None,
         drain: Numbers = OMITTED,
@@ -149,13 +152,14 @@ class ReassignCommands(Commands):
         Args:
             file: A reassignment as JSON, from `logctl reassign plan` or kafka-reassign-partitions.
             topic: Move and balance only this topic: a name or a shell pattern ('order*').
-            to_brokers: Spread the replicas and leaders of the --topic topics evenly over these brokers, such as 4,5,6,
+            topics_matching: Select the topics that match this shell pattern, except internal topics.
+            to_brokers: Spread the replicas and leaders of the selected topics evenly over these brokers, such as 4,5,6,
                 and over their racks. The replication factor stays.
             balance: Spread each topic's replicas evenly, then balance the brokers by bytes, replica count or write
                 rate. 'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced.
             drain: Move all replicas off this broker.
             replace: Move all replicas of BROKER, which may be down, to NEW-BROKER.
-            replication_factor: Change the replication factor of TOPIC, or of the --topic topics, to N.
+            replication_factor: Change the replication factor of TOPIC, or of the selected topics, to N.
             repair_racks: Spread each partition's replicas evenly across racks.
             leaders: Balance preferred leaders over the brokers: per topic, then in total.
             tolerance: Percentage by which a broker's bytes, replicas, write rate or leaders may differ from an even
@@ -173,6 +177,7 @@ class ReassignCommands(Commands):
         self,
         partitions: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         to: Numbers | None = None,
         throttle: Size | None = None,
         per_broker: int = 20,
@@ -185,6 +190,7 @@ class ReassignCommands(Commands):
 
         Args:
             partitions: Topics, each with optional partition numbers, such as orders or orders:0,1.
+            matching: Select the topics that match this shell pattern, except internal topics.
             to: Broker ids of the new replicas, preferred leader first, such as 2,3,1.
             throttle: Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.
                 Default: auto, or none if the user may not set throttles.
@@ -198,6 +204,7 @@ class ReassignCommands(Commands):
         self,
         partitions: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         allow: Names = OMITTED,
     ) -> Plan:
         """Cancel running reassignments, and remove the throttles that logctl set for them.
@@ -206,6 +213,7 @@ class ReassignCommands(Commands):
 
         Args:
             partitions: Topics, each with optional partition numbers, such as orders or orders:0,1.
+            matching: Select the topics that match this shell pattern, except internal topics.
             allow: Proceed even if this safety check (such as disk, racks or min-isr) fails.
         """
         return self._change("reassign cancel", locals())

@@ -72,8 +72,9 @@ class TierCommands(Commands):
 
     def enable(
         self,
-        topics: Names,
+        topics: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         local_retention: Duration | None = None,
         local_size: Size | None = None,
         retention: Duration | None = None,
@@ -85,6 +86,7 @@ class TierCommands(Commands):
 
         Args:
             topics: The names of the topics.
+            matching: Select the topics that match this shell pattern, except internal topics.
             local_retention: How long the brokers' disks keep records that are also in remote storage, such as 1d.
             local_size: Keep this many bytes of each partition on the brokers' disks, such as 10GB.
             retention: Delete records at this age, also from remote storage; for example 365d, or unlimited.
@@ -95,8 +97,9 @@ class TierCommands(Commands):
 
     def disable(
         self,
-        topics: Names,
+        topics: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         delete: bool = False,
     ) -> Plan:
         """Stop the uploads of topics, and keep their remote records readable.
@@ -105,6 +108,7 @@ class TierCommands(Commands):
 
         Args:
             topics: The names of the topics.
+            matching: Select the topics that match this shell pattern, except internal topics.
             delete: Also delete the remote segments; records that are not on the brokers' disks are lost.
         """
         return self._change("tier disable", locals())
@@ -113,6 +117,7 @@ class TierCommands(Commands):
         self,
         topics: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         tier: str | None = None,
         tier_config: Settings = OMITTED,
         read_all: bool = False,
@@ -123,6 +128,7 @@ class TierCommands(Commands):
 
         Args:
             topics: Topic names or shell patterns. Default: all tiered topics.
+            matching: Repair the tiered topics that match this shell pattern.
             tier: URL or folder of the remote storage. Default: the location that the brokers report.
             tier_config: A broker setting with credentials for the remote storage; give a secret as env:NAME or
                 file:PATH.

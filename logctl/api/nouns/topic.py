@@ -123,8 +123,9 @@ class TopicCommands(Commands):
 
     def alter(
         self,
-        topic: str,
+        topic: str | None = None,
         *,
+        matching: Names = OMITTED,
         partitions: int | None = None,
         replica_assignment: Assignment | None = None,
         start_groups: Literal["empty", "all", "none"] | None = None,
@@ -135,12 +136,13 @@ class TopicCommands(Commands):
         per_broker: int = 20,
         allow: Names = OMITTED,
     ) -> Plan:
-        """Add partitions to a topic, or change its settings or replication factor.
+        """Add partitions to topics, or change their settings or replication factor.
 
         Returns the plan of `logctl topic alter`; its `apply()` makes the change.
 
         Args:
             topic: The topic's name.
+            matching: Select the topics that match this shell pattern, except internal topics.
             partitions: The new total number of partitions.
             replica_assignment: Broker ids for the new partitions: ':' between replicas, ',' between partitions.
             start_groups: The topic's groups that start at offset 0 in new partitions. Default: empty, those without
@@ -187,6 +189,7 @@ class TopicCommands(Commands):
         self,
         topics: Names = OMITTED,
         *,
+        matching: Names = OMITTED,
         before_offset: int | None = None,
         before: Time | None = None,
         to_latest: bool = False,
@@ -198,6 +201,7 @@ class TopicCommands(Commands):
 
         Args:
             topics: Topics, each with optional partition numbers, such as orders or orders:0,1.
+            matching: Select the topics that match this shell pattern, except internal topics.
             before_offset: Delete the records before this offset.
             before: Delete records older than this time or age, such as 2026-01-31T12:00:00Z, @EPOCH_MS or 2h.
             to_latest: Delete all records up to the latest offset.
