@@ -20,6 +20,7 @@ import typer
 from logctl.admin.command_nesting import PARENTS, nested, unnested
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.completion.complete import TREE
+from logctl.cli.help_screens import split_help
 from logctl.cli.known_words import KNOWN_WORDS
 from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
@@ -34,7 +35,7 @@ _HEAD = """\
 # Commands
 
 Generated from the help of the commands by `tools/cli_page.py`; a test checks that it is current.
-`logctl NOUN VERB --help` prints the same.
+`logctl NOUN VERB --help` prints a command's summary, examples and options; `logctl help NOUN VERB` adds the details.
 [Apache's scripts](apache-scripts.md) lists the command for each script of Apache Kafka.
 
 Data goes to stdout, messages go to stderr.
@@ -299,7 +300,7 @@ def _section(one: Command, level: str) -> str:
 
 def _prose(help_text: str) -> str:
     """The command's own help; what stands behind \\b is an example and stays as it is."""
-    blocks = help_text.replace("\f", "").split("\b")
+    blocks = "\n\n".join(split_help(help_text)).split("\b")
     text = blocks[0].strip() + "\n"
     for block in blocks[1:]:
         head, _, rest = block.strip("\n").partition("\n")

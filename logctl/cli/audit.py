@@ -158,10 +158,12 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     """Finish a recorded cluster change that was interrupted or partly done.
 
     The state of each resource is read first. Resources in the target state are skipped, and resources in the old state
-    are changed. If a resource is in any other state, the command stops. The command connects to the cluster of the
-    original change. The id 'last' selects the newest change. If that change is done but the cluster's last
-    reassignment or rolling restart was interrupted, 'last' selects the interrupted change instead. A change that is
-    done is never repeated.
+    are changed. If a resource is in any other state, the command stops.
+
+    Details:
+    The command connects to the cluster of the original change. The id 'last' selects the newest change. If that change
+    is done but the cluster's last reassignment or rolling restart was interrupted, 'last' selects the interrupted
+    change instead. A change that is done is never repeated.
 
     \b
     Example:

@@ -417,10 +417,13 @@ def try_command(
 ) -> View:
     """Test the connection to each broker of a context's cluster, and show which duties this user can do there.
 
-    A broker passes if its advertised address, TLS, the login and the cluster id are right; otherwise the exit code
-    is 4. While another broker passes, a broker that does not answer only causes a warning, as it may be restarting.
-    The duties are topics, reassignment, quotas, ACLs, compaction and lag. Nothing is changed in the cluster.
-    Without a name, LOGCTL_CONTEXT comes before the current context.
+    A broker passes if its advertised address, TLS, the login and the cluster id are right; otherwise the exit code is
+    4. Nothing is changed in the cluster.
+
+    Details:
+    While another broker passes, a broker that does not answer only causes a warning, as it may be restarting. The
+    duties are topics, reassignment, quotas, ACLs, compaction and lag. Without a name, LOGCTL_CONTEXT comes before the
+    current context.
 
     \b
     Example:

@@ -110,9 +110,10 @@ def dash_command(
 
     Keys are listed with '?'; ':' goes to a view or runs an action, '/' filters.
 
+    Details:
     Fields selected by --mask are replaced by *** before a record is searched, shown, copied or exported; a key or value
-    that cannot be parsed is masked entirely. A context stores mask rules and the schema registry's URL as
-    the properties logctl.mask and schema.registry.url.
+    that cannot be parsed is masked entirely. A context stores mask rules and the schema registry's URL as the
+    properties logctl.mask and schema.registry.url.
 
     \b
     Examples (observe records without a screen; --replay shows a recording):

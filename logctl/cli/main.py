@@ -267,11 +267,16 @@ def _run(arguments: list[str]) -> int:
 def _invoke(arguments: list[str]) -> int:
     """Run the command. Words that the parser refuses are looked up among those of other tools, replaced in
     `arguments`, and parsed again."""
+    with_details = arguments[:1] == ["help"]
     while True:
         words = unnested(arguments)
         program = " ".join(["logctl", *arguments[: len(arguments) - len(words)]])
         command: Any = typer.main.get_command(build(words))
         _list_whole_sentences(command)
+        if "--help" in words or "-h" in words:
+            from logctl.cli.help_screens import arrange_help
+
+            arrange_help(command, with_details=with_details)
         try:
             result = command.main(words, prog_name=program, standalone_mode=False)
             return result if isinstance(result, int) else Exit.DONE

@@ -79,8 +79,10 @@ def export_command(
 ) -> None:
     """Export the cluster's resources as a state file, in a fixed order, without internal topics.
 
-    The patterns become the file's `scope`: the resources that it manages. No secret is exported, and no
-    settings of brokers, groups or client metrics; a full export names the groups and client metrics that have some.
+    The patterns become the file's `scope`: the resources that it manages. No secret is exported, and no settings of
+    brokers, groups or client metrics; a full export names the groups and client metrics that have some.
+
+    Details:
     Right after an export, `state plan` finds no differences between the file and the cluster.
 
     \b

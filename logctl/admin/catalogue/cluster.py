@@ -182,14 +182,17 @@ def health(
     """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves, transactions.
 
     Problems are grouped by root cause, such as a broker that is down, with commands that help to fix each cause. To
-    list every problem, add -o wide or name the checks. Detecting stalled groups and estimating when a volume will be
-    full need several samples: use --watch. Stalled groups and unevenly loaded brokers are reported, but do not make
-    the cluster unhealthy. The checks `registry` and `connect` run if the cluster has such a service, `sql` if it has
-    SQL definitions, `mirror` if it is the target of a mirror, and `tier` if it has tiered storage.
+    list every problem, add -o wide or name the checks.
 
-    Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check
-    that you named or the consumer groups could not be read. With --wait, exits with 6 if the cluster does not become
-    healthy in time.
+    Details:
+    Detecting stalled groups and estimating when a volume will be full need several samples: use --watch. Stalled groups
+    and unevenly loaded brokers are reported, but do not make the cluster unhealthy. The checks `registry` and `connect`
+    run if the cluster has such a service, `sql` if it has SQL definitions, `mirror` if it is the target of a mirror,
+    and `tier` if it has tiered storage.
+
+    Exits with 0 if the cluster is healthy, 1 if it is degraded or critical, and 4 if you lack the ACLs for a check that
+    you named or the consumer groups could not be read. With --wait, exits with 6 if the cluster does not become healthy
+    in time.
     """
     from logctl.admin.health.causes.monitor import CauseMonitor
     from logctl.admin.health.causes.remedy_flags import with_target_flags
@@ -282,8 +285,10 @@ def clients(
     """Show who writes and reads how much, and who is throttled, busiest first.
 
     IN and OUT are the bytes that a client produced and fetched in about the last ten seconds, and THROTTLED is the part
-    of that time for which a quota paused the client. Only logctl nodes report these figures. Other clusters show the
-    members of groups, and idempotent producers with their records a second.
+    of that time for which a quota paused the client. Only logctl nodes report these figures.
+
+    Details:
+    Clusters without logctl nodes show the members of groups, and idempotent producers with their records a second.
     """
     from logctl.admin.clients.monitor import ClientMonitor
     from logctl.client.admin.clients import ClientFilter

@@ -75,10 +75,13 @@ def trigger(
 ) -> Operation | Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
-    A logctl node compacts on request. On other clusters, the command changes the topics'
-    min.cleanable.dirty.ratio and segment.ms, waits for the log cleaner, and restores both settings; the active segment
-    is compacted only if new records arrive meanwhile, or with --close-segments. That option commits an empty
-    transaction, whose marker takes one offset in each partition. --timeout is the longest time without progress.
+    A logctl node compacts on request. On other clusters, the command changes the topics' min.cleanable.dirty.ratio and
+    segment.ms, waits for the log cleaner, and restores both settings; the active segment is compacted only if new
+    records arrive meanwhile, or with --close-segments.
+
+    Details:
+    --close-segments commits an empty transaction, whose marker takes one offset in each partition. --timeout is the
+    longest time without progress.
 
     A command that waits checks each partition, and names those in which superseded records remain, or in which
     min.compaction.lag.ms or an open transaction holds records back. The exit code is then 4, or 1 if nothing was

@@ -306,7 +306,10 @@ def set_(
 
     Durations and sizes may have units: 7d, 10GiB. A change that deletes records, such as a shorter retention, needs
     confirmation. Other users can read a command line, so give a secret as env:NAME, file:PATH or prompt:, or use
-    --add-config-file. Replaces kafka-configs --alter --add-config.
+    --add-config-file.
+
+    Details:
+    Replaces kafka-configs --alter --add-config.
     """
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.configs.named import ChangeNamed

@@ -134,9 +134,11 @@ def list_(
 ) -> View:
     """List groups of every type, with their states.
 
+    Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
+
+    Details:
     --idle reads __consumer_offsets. A group that cannot be checked is named as an error, with exit code 4. The groups
     of SQL queries and mirrors are left out, with a warning. `logctl group delete` has the same option.
-    Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
     """
     from logctl.admin.groups.groups import list_groups
     from logctl.common.patterns import is_pattern, report_listed
@@ -296,21 +298,24 @@ def lag(
 ) -> Poll:
     """Show the lag of groups in records and in time, and whether the groups keep up.
 
-    Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
-    Records after an open transaction are counted separately. A partition without a committed offset shows '-', and the
-    total is then a minimum, marked with '+'. Rates, the time to catch up, and verdicts such as 'stalled' need several
-    samples: a table on a terminal waits up to 12 seconds for them, and --for and --watch take more. Replaces
+    A partition without a committed offset shows '-', and the total is then a minimum, marked with '+'. Replaces
     kafka-consumer-groups --describe.
+
+    Details:
+    Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
+    Records after an open transaction are counted separately. Rates, the time to catch up, and verdicts such as
+    'stalled' need several samples: a table on a terminal waits up to 12 seconds for them, and --for and --watch take
+    more.
 
     For a share group, COMMITTED is the start offset and the lag counts unfinished records. logctl nodes also report how
     many are waiting, in flight and redelivered, and the record at the front of the window. The lag includes aborted
     records until a member fetches past them. Apache Kafka does not report which record is the first unfinished one, so
     the time lag may be a minimum there.
 
-    With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
-    part of the cluster did not respond or --time-lag lacks an age, and 7 if no broker responded. Brokers omit the
-    groups and topics that the user may not describe, so give a monitoring user `describe` on both. With --patience or
-    --fail-on, sampling goes on, also beyond --for, until the verdicts that decide the exit code are known.
+    With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if part
+    of the cluster did not respond or --time-lag lacks an age, and 7 if no broker responded. Brokers omit the groups and
+    topics that the user may not describe, so give a monitoring user `describe` on both. With --patience or --fail-on,
+    sampling goes on, also beyond --for, until the verdicts that decide the exit code are known.
     """
     from logctl.admin.groups.lag.report import lag_poller
     from logctl.admin.health.causes.mutes import batch_jobs
@@ -406,10 +411,12 @@ def reset(
 ) -> Unresolved:
     """Reset the committed offsets of groups: to earliest, latest, a time or an offset, or from a file.
 
-    The groups must be empty, or be emptied by --remove-members; a group that does not exist is created. An out-of-range
-    offset is replaced by the nearest valid offset, with a warning. A time after the last record means the latest
-    offset. --dry-run shows the old and new offset of each partition.
-    Replaces --reset-offsets of kafka-consumer-groups and kafka-share-groups.
+    The groups must be empty, or be emptied by --remove-members; a group that does not exist is created. --dry-run shows
+    the old and new offset of each partition. Replaces --reset-offsets of kafka-consumer-groups and kafka-share-groups.
+
+    Details:
+    An out-of-range offset is replaced by the nearest valid offset, with a warning. A time after the last record means
+    the latest offset.
     """
     from logctl.admin.groups.chosen import ChosenGroups
     from logctl.admin.groups.reset import ResetTarget, ResetTo

@@ -213,9 +213,11 @@ def decommission(
 
     Refused while the node holds replicas, unless --drain is given. A node on this machine, or on a machine in the
     `nodes` list of the context, is stopped, and its directories are set aside and kept; its systemd unit is disabled.
+    Replaces kafka-cluster unregister.
+
+    Details:
     A spare node takes over the vote first, with a restart if it lacks the role controller. Stop any other node
     yourself, then repeat the command. --timeout is the longest time without progress.
-    Replaces kafka-cluster unregister.
     """
     from logctl.admin.moves.continuation import ContinuableRequest
     from logctl.admin.moves.limits import pace_or_default
@@ -299,8 +301,10 @@ def restart(
     """Restart nodes one at a time, the active controller last, on this machine or over SSH.
 
     Before each stop the cluster is checked: a restart that would make partitions unavailable, or leave the controllers
-    without a majority, is refused without --blocking. The next node is stopped only after a new process has joined and
-    its replicas are in sync. After an interruption, continue with `logctl audit resume`.
+    without a majority, is refused without --blocking. After an interruption, continue with `logctl audit resume`.
+
+    Details:
+    The next node is stopped only after a new process has joined and its replicas are in sync.
     """
     from logctl.admin.remote.rolling_requests import RollingRestart, RollingTarget, rolling_options
 
@@ -355,9 +359,11 @@ def upgrade(
     """Upgrade nodes that `logctl node install` set up, over SSH, restarting one node at a time.
 
     The checks are those of `logctl node restart`. Nodes that already run the new version are skipped, so one node can
-    be upgraded first. A node that fails to start gets its previous version back. `--rolling --previous` returns all
-    nodes to one build, and changes nothing when repeated. A build that does not support the cluster's feature levels is
-    refused. Settings and feature levels stay as they are.
+    be upgraded first. A node that fails to start gets its previous version back.
+
+    Details:
+    `--rolling --previous` returns all nodes to one build, and changes nothing when repeated. A build that does not
+    support the cluster's feature levels is refused. Settings and feature levels stay as they are.
     """
     from logctl.admin.remote.rolling_requests import RollingTarget, Upgrade, rolling_options
 
@@ -381,10 +387,13 @@ def secure(
 ) -> Unresolved:
     """Enable TLS, passwords and ACLs on this machine's running nodes, one stage per rolling restart.
 
-    Run the command once for each stage, in this order. allow: clients may log in over TLS, at the same addresses.
-    prefer: nodes use TLS between each other, and logctl saves the admin user's connection settings as a context named
-    after the data folder. require: unauthenticated clients are refused. To go back, run the command with the previous
-    stage.
+    Run the command once for each stage, in this order: allow, prefer, require. At the last stage, unauthenticated
+    clients are refused. To go back, run the command with the previous stage.
+
+    Details:
+    allow: clients may log in over TLS, at the same addresses. prefer: nodes use TLS between each other, and logctl
+    saves the admin user's connection settings as a context named after the data folder. require: unauthenticated
+    clients are refused.
     """
     from logctl.admin.nodes.restart import RestartRequest
     from logctl.admin.nodes.rolling import RollingOptions
@@ -444,10 +453,12 @@ def install(
 ) -> Unresolved:
     """Install a node on remote machines over SSH, and start the node as a systemd service.
 
-    The machines must have Python and be in the `nodes` list of the context. A new node
-    joins the cluster if that runs. An installed node gets the rack, roles, listeners and settings of that list, keeps
-    its other settings and its engine, and is restarted only if --executable upgrades it. Undoing an installation keeps
-    the data.
+    The machines must have Python and be in the `nodes` list of the context. A new node joins the cluster if that runs.
+    Undoing an installation keeps the data.
+
+    Details:
+    An installed node gets the rack, roles, listeners and settings of that list, keeps its other settings and its
+    engine, and is restarted only if --executable upgrades it.
     """
     from logctl.admin.remote.install_request import InstallRequest
 
@@ -478,9 +489,12 @@ def diff(
 ) -> View:
     """Show the lines in which the settings and the systemd unit of machines differ from the context's `nodes` list.
 
-    The machines are read over SSH, and nothing is changed. Secrets are not shown. The column INSTALL says whether
-    `logctl node install` writes the value of the context, or keeps the machine's. The running and the installed build
-    of each machine follow; the digest of the executable in brackets distinguishes builds of one version.
+    The machines are read over SSH, and nothing is changed. Secrets are not shown.
+
+    Details:
+    The column INSTALL says whether `logctl node install` writes the value of the context, or keeps the machine's. The
+    running and the installed build of each machine follow; the digest of the executable in brackets distinguishes
+    builds of one version.
     """
     from logctl.admin.remote.drift import drift_view
 

@@ -144,9 +144,11 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
 def status(session: Session, source: Source = None) -> Poll:
     """Show the progress of a reassignment: bytes copied, rate, time left, and why a move is stuck.
 
-    Exits with 6 while the reassignment is in progress. Moves that have not started yet are included if PLAN or this
-    machine's journal of changes lists them. --watch ends when the reassignment does; with -o json it prints one line
-    per update. Replaces kafka-reassign-partitions --list.
+    Exits with 6 while the reassignment is in progress. Replaces kafka-reassign-partitions --list.
+
+    Details:
+    Moves that have not started yet are included if PLAN or this machine's journal of changes lists them. --watch ends
+    when the reassignment does; with -o json it prints one line per update.
     """
     return _progress(session, source, samples=not session.watched)
 
@@ -244,9 +246,12 @@ def execute(
 ) -> Operation | Unresolved:
     """Move topics to other brokers, balance or drain brokers, or apply a file, and wait until replicas are in sync.
 
-    Partitions move in throttled batches, called waves. Goals such as --balance and --drain can be combined. --timeout
-    is the longest time without progress. After Ctrl-C the cluster finishes the current wave; repeat the command or run
-    `logctl audit resume` to move the rest and remove the throttles. Replaces kafka-reassign-partitions --execute.
+    Partitions move in throttled batches, called waves. After Ctrl-C the cluster finishes the current wave; repeat the
+    command or run `logctl audit resume` to move the rest and remove the throttles.
+
+    Details:
+    Goals such as --balance and --drain can be combined. --timeout is the longest time without progress. Replaces
+    kafka-reassign-partitions --execute.
     """
     from logctl.admin.moves.continuation import ContinuableMoves
     from logctl.admin.moves.goals import MoveGoal
@@ -310,9 +315,12 @@ def move(
     """Give partitions exactly the replicas that you name, and wait until these are in sync.
 
     Each partition gets a replica on every named broker, so their number is the new replication factor. With several
-    partitions, the preferred leader rotates through the brokers. To spread a topic over brokers and keep its
-    replication factor, use `logctl reassign execute --topic TOPIC --to-brokers BROKER,...`, whose waves, throttle and
-    safety checks apply here too.
+    partitions, the preferred leader rotates through the brokers.
+
+    Details:
+    To spread a topic over brokers and keep its replication factor, use
+    `logctl reassign execute --topic TOPIC --to-brokers BROKER,...`, whose waves, throttle and safety checks apply here
+    too.
     """
     from logctl.admin.moves.limits import pace_or_default
     from logctl.admin.moves.move_partitions import move_to_brokers

@@ -115,9 +115,11 @@ def reset(
 ) -> Unresolved:
     """Reset a stopped Kafka Streams application: set its input offsets and delete its internal topics.
 
-    Input topics, output topics and the topics of other applications are kept. A topic that `stream describe` marks
-    with '?' must be selected with --internal-topic or kept with --keep-topic. Afterwards, delete the local state of
+    Input topics, output topics and the topics of other applications are kept. Afterwards, delete the local state of
     every instance. Replaces kafka-streams-application-reset.
+
+    Details:
+    A topic that `stream describe` marks with '?' must be selected with --internal-topic or kept with --keep-topic.
     """
     from logctl.admin.groups.reset import ResetTarget, ResetTo
     from logctl.admin.groups.reset_request import moment

@@ -76,11 +76,13 @@ def verify(
 ) -> View:
     """Find missing, damaged and orphaned objects, and offsets that are neither local nor in a remote segment.
 
-    Compares the store's listing, sizes and manifests with the topic __remote_log_metadata. Uploads and deletions may
-    run meanwhile. Nothing is changed without --repair. The command reads the store itself, with your credentials; a
-    store with its own endpoint, or in Azure, must be named with --tier. --timeout limits each wait.
+    Nothing is changed without --repair. Exits with 0 if nothing was found, 1 after a finding, and 4 if a part could not
+    be checked.
 
-    Exits with 0 if nothing was found, 1 after a finding, and 4 if a part could not be checked.
+    Details:
+    Compares the store's listing, sizes and manifests with the topic __remote_log_metadata. Uploads and deletions may
+    run meanwhile. The command reads the store itself, with your credentials; a store with its own endpoint, or in
+    Azure, must be named with --tier. --timeout limits each wait.
     """
     from logctl.admin.tier.verify import verify_tier
 
@@ -129,8 +131,10 @@ def enable(
     """Upload the closed segments of topics to remote storage, or resume stopped uploads.
 
     A limit that is not given stays as it is. The total retention still deletes records, by default after 7 days. The
-    brokers need a store (`logctl up --tier URL`), and compacted topics are refused. `logctl audit undo` stops the
-    uploads, keeps the remote records readable, and never lowers the total retention.
+    brokers need a store (`logctl up --tier URL`), and compacted topics are refused.
+
+    Details:
+    `logctl audit undo` stops the uploads, keeps the remote records readable, and never lowers the total retention.
     """
     from logctl.admin.tier.switching import OPTIONS, EnableTier, limit_value
     from logctl.admin.topics.changes import combined
@@ -183,9 +187,12 @@ def repair(
 ) -> Operation | Unresolved:
     """Upload missing and damaged objects again from any replica that still has the segment.
 
-    Verifies the store as `logctl tier verify` does, and reads every segment in full that a broker still has. A broker
-    replaces only faulty objects, and only from an undamaged copy. The command then reads the objects back. It deletes
-    nothing, and cannot be undone. --timeout limits each wait, not the whole repair.
+    Verifies the store as `logctl tier verify` does, and reads every segment in full that a broker still has. The repair
+    deletes nothing, and cannot be undone.
+
+    Details:
+    A broker replaces only faulty objects, and only from an undamaged copy. The command then reads the objects back.
+    --timeout limits each wait, not the whole repair.
 
     Exits with 0 if no fault remains, 1 if nothing could be repaired, and 4 if some faults remain.
     """
@@ -240,8 +247,10 @@ def restore(
     """Copy the uploaded records of a topic from a store into a new topic, in any cluster.
 
     Partitions, order, keys, values, headers and timestamps are kept; offsets start at 0. Aborted transactions, and
-    transactions whose outcome is not in the store, are left out. The new topic has unlimited retention. The store is
-    only read, and the cluster that wrote it is not needed.
+    transactions whose outcome is not in the store, are left out.
+
+    Details:
+    The new topic has unlimited retention. The store is only read, and the cluster that wrote it is not needed.
 
     Repeat the command to continue an interrupted restore; no record is written twice. A topic with other records is
     refused. --timeout limits each wait, not the whole restore.

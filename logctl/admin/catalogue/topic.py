@@ -130,12 +130,15 @@ def list_(
 ) -> View:
     """List topics.
 
+    Replaces kafka-topics --list.
+
+    Details:
     The last write is the newest record timestamp, which producers set unless the topic has
     message.timestamp.type=LogAppendTime. Readers are groups: a consumer that commits no offsets is not seen.
 
     --idle does not list the topics that it cannot judge, such as topics that were never written, and names them with
     the reason. It cannot notice records that were written with old timestamps, unless they arrive during --for or
-    contradict the retention. Replaces kafka-topics --list.
+    contradict the retention.
     """
     from logctl.admin.changes.snapshot import moves_if_lagging
     from logctl.admin.topics.topics import describe_topics, list_topics
@@ -215,9 +218,12 @@ def size(
 ) -> Poll:
     """Show the size of topics, and the disk space that all their replicas use.
 
-    A total that lacks the replicas of an unreachable broker is marked with `+`. For tiered topics, SIZE and ON-DISK
-    are the local part, REMOTE is in remote storage, and TOTAL counts each record once. Replaces adding up the output of
-    kafka-log-dirs --describe. With --watch, IN has the bytes written a second, from the second round on.
+    A total that lacks the replicas of an unreachable broker is marked with `+`. Replaces adding up the output of
+    kafka-log-dirs --describe.
+
+    Details:
+    For tiered topics, SIZE and ON-DISK are the local part, REMOTE is in remote storage, and TOTAL counts each record
+    once. With --watch, IN has the bytes written a second, from the second round on.
     """
     from logctl.admin.topics.byte_rates import WriteMeter, local_starts
     from logctl.admin.topics.sizes import topic_sizes

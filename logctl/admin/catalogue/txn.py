@@ -170,9 +170,12 @@ def find_hanging_(
 ) -> View:
     """Find hanging transactions: open in a partition, with no coordinator that will complete them.
 
-    A hanging transaction blocks read_committed consumers until `logctl txn abort` ends it. A transaction that a running
-    coordinator still tracks is never listed. OPEN-FOR is the time since the transaction's last batch, because brokers
-    do not report when a hanging transaction began. Replaces kafka-transactions find-hanging.
+    A hanging transaction blocks read_committed consumers until `logctl txn abort` ends it. Replaces kafka-transactions
+    find-hanging.
+
+    Details:
+    A transaction that a running coordinator still tracks is never listed. OPEN-FOR is the time since the transaction's
+    last batch, because brokers do not report when a hanging transaction began.
     """
     from logctl.admin.transactions.producers import find_hanging
 

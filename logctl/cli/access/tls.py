@@ -61,8 +61,11 @@ def init_command(
     """Make a certificate authority, and certificates for nodes and clients.
 
     Without --node and --client, one certificate is made for the nodes on this machine. Existing certificates are kept,
-    so the command can be repeated to add more. Each PEM file of a node or client holds a certificate and its key, for
-    use as ssl.keystore.location. --replace without --node and --client renews all node and client certificates.
+    so the command can be repeated to add more.
+
+    Details:
+    Each PEM file of a node or client holds a certificate and its key, for use as ssl.keystore.location. --replace
+    without --node and --client renews all node and client certificates.
 
     \b
     Examples:

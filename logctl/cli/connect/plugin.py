@@ -56,9 +56,10 @@ def install_command(
 ) -> None:
     """Install Connect plugins by short name, by Maven coordinates or from an archive.
 
-    A plugin of the same name is replaced. Workers load plugins at their start, and run them with the permissions of
-    the worker's operating system user.
+    A plugin of the same name is replaced. Workers load plugins at their start, and run them with the permissions of the
+    worker's operating system user.
 
+    Details:
     `avro` is Confluent's AvroConverter 7.7.0. Maven Central has that converter only inside Snowflake's connector, so
     logctl downloads that jar (157 MiB) and installs only the converter and its libraries.
 

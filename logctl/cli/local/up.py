@@ -187,8 +187,10 @@ def up(
     """Run a local broker node in the foreground, on 127.0.0.1; the first start formats its log directory.
 
     --nodes starts several nodes on consecutive ports; nodes that are already running are left running. The data folder
-    stores the port and the settings, and the next `logctl up` reuses and prints them. With --ephemeral, stdout has only
-    the node's address. With --engine apache, the nodes are Apache Kafka brokers.
+    stores the port and the settings, and the next `logctl up` reuses and prints them.
+
+    Details:
+    With --ephemeral, stdout has only the node's address. With --engine apache, the nodes are Apache Kafka brokers.
 
     \b
     Examples:

@@ -97,10 +97,12 @@ def run_command(
 ) -> ServiceMain:
     """Export the topics, groups, sizes and health of any cluster to Prometheus.
 
-    Each scrape of /metrics reads the cluster. The metric names are those of kafka_exporter, and logctl_* for the lag
-    in seconds, group states, sizes and health findings. A value that cannot be read is absent, and counted in
-    logctl_exporter_errors_total. /health and /ready are on the same port. The exporter also starts while the cluster is
-    unreachable.
+    Each scrape of /metrics reads the cluster. The metric names are those of kafka_exporter, and logctl_* for the lag in
+    seconds, group states, sizes and health findings.
+
+    Details:
+    A value that cannot be read is absent, and counted in logctl_exporter_errors_total. /health and /ready are on the
+    same port. The exporter also starts while the cluster is unreachable.
 
     \b
     Examples:

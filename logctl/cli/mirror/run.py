@@ -193,9 +193,12 @@ def run_command(
     """Copy topics from one cluster to another exactly once, and translate the offsets of consumer groups.
 
     New topics, new partitions and changed settings are copied too. The mirror keeps its state on the target, and never
-    writes to the source. Instances with the same mirror name share the partitions; the options of the instance that
-    started last decide what all instances copy. With --once, the exit code is 1 if a problem has stopped the
-    copying of a partition, or if no topic is selected.
+    writes to the source.
+
+    Details:
+    Instances with the same mirror name share the partitions; the options of the instance that started last decide what
+    all instances copy. With --once, the exit code is 1 if a problem has stopped the copying of a partition, or if no
+    topic is selected.
 
     \b
     Examples:

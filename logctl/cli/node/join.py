@@ -56,9 +56,12 @@ def join_command(
 ) -> None:
     """Start a new node on this machine and add it to a running cluster of logctl's own brokers (not Apache Kafka).
 
-    Without --directory the node is created in the data folder that `logctl up --nodes` made, and uses the ports
-    that follow the last node's ports. With --directory the node gets the other brokers' topic and group defaults, such
-    as min.insync.replicas, unless -c sets them. If the join fails, fix the cause and repeat the command to resume.
+    Without --directory the node is created in the data folder that `logctl up --nodes` made, and uses the ports that
+    follow the last node's ports. If the join fails, fix the cause and repeat the command to resume.
+
+    Details:
+    With --directory the node gets the other brokers' topic and group defaults, such as min.insync.replicas, unless -c
+    sets them.
 
     \b
     Examples:

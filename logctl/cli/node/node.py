@@ -114,20 +114,22 @@ def start(
 ) -> int | None:
     """Start nodes that are down, here or over SSH, or run one node in the foreground for a service manager.
 
-    NODE is the id of a node that `logctl up` created. The node starts with the options stored in its data folder; a
-    suspended node process is resumed. The command waits until the node has joined the cluster, and records the start
-    for `logctl audit`.
+    NODE is the id of a node that `logctl up` created. Replaces kafka-server-start.
+
+    Details:
+    The node starts with the options stored in its data folder; a suspended node process is resumed. The command waits
+    until the node has joined the cluster, and records the start for `logctl audit`.
 
     NODE is looked up in the folder given with --data, or in the data folder of the cluster named with -b or -C, even if
-    that cluster is down. Without these options, NODE is looked up in the default data folder, and then in the folder
-    of the current cluster. If you give only one NODE, from --data or the default data folder, it runs in the foreground
+    that cluster is down. Without these options, NODE is looked up in the default data folder, and then in the folder of
+    the current cluster. If you give only one NODE, from --data or the default data folder, it runs in the foreground
     unless you add --detach, -b or -C. In other cases, nodes start in the background. A single NODE with --data starts
     even if the audit journal cannot be written.
 
     A machine in the `nodes` list of the context is started through its systemd unit, also while the whole cluster is
     down. Its name always means that machine; its id does unless the default data folder has a node with that id.
 
-    With --config, the node's directory must have been formatted. Replaces kafka-server-start.
+    With --config, the node's directory must have been formatted.
 
     \b
     Examples:

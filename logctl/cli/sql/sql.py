@@ -108,11 +108,13 @@ def run_sql(
 ) -> int:
     """Query topics with SQL, and define streams, tables and continuous queries.
 
-    A SELECT without EMIT is a one-time query in DuckDB's SQL: it reads the committed records of the topics in FROM,
-    and needs no CREATE STREAM. If it reads a stream or table, its expressions are KSQL's. Other statements have KSQL's
-    syntax; `logctl sql run` runs the continuous queries.
     Without a statement or file, statements are read from stdin, or from a prompt at a terminal. A script stops at its
     first failure. Changes need your confirmation, and are recorded for `logctl audit`.
+
+    Details:
+    A SELECT without EMIT is a one-time query in DuckDB's SQL: it reads the committed records of the topics in FROM, and
+    needs no CREATE STREAM. If it reads a stream or table, its expressions are KSQL's. Other statements have KSQL's
+    syntax; `logctl sql run` runs the continuous queries.
 
     \b
     Examples (the last example opens the prompt):

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import re
+import textwrap
 
 import pytest
 
 from logctl.admin.command_nesting import PARENTS
 from logctl.cli.completion.complete import tree
+from logctl.cli.help_screens import split_help
 from logctl.cli.main import HEADINGS, main
 from logctl.tui.control.commands import completions, parsed
+from tools.cli_page import commands, pages
 
 REPLACED = {
     "partition balance": "reassign execute --balance bytes [--pin TOPIC]",
@@ -59,6 +62,38 @@ def test_a_replaced_command_is_hidden_and_names_the_visible_command(alias, visib
     assert f"Use`logctl{visible.replace(' ', '')}`" in "".join(help_of(alias, capsys).split())
     assert {"list", verb} & {*listed_commands(help_of(noun, capsys))} == {"list"}
     assert verb not in tree()["commands"][noun]["commands"]
+
+
+@pytest.mark.slow
+def test_every_help_has_at_most_six_lines_of_text_before_its_examples():
+    def lines(command):
+        paragraphs = split_help(command.click.help).opening.split("\n\n")
+        return sum(len(textwrap.wrap(paragraph, 76)) for paragraph in paragraphs)
+
+    assert [command.path for command in commands() if lines(command) > 6] == [], "move text below a line `Details:`"
+
+
+@pytest.mark.slow
+def test_details_are_in_the_reference_and_hold_no_warning_of_data_loss():
+    reference = pages()
+    for command in commands():
+        details = split_help(command.click.help).details
+        assert details in reference[f"{command.noun}.md"], command.path
+        assert not re.search(r"(are|is|be) lost|cannot be undone|deletes records", " ".join(details.split()))
+
+
+def test_only_the_help_command_prints_the_details(capsys):
+    brief = help_of("group lag", capsys)
+    assert "`logctl help group lag`" in brief
+    assert "COMMITTED" not in brief
+    assert main(["help", "group", "lag"]) == 0
+    assert "COMMITTED" in capsys.readouterr().out.partition("Examples:")[2]
+
+
+@pytest.mark.slow
+def test_the_help_has_the_preferred_spelling_and_the_reference_has_all(capsys):
+    assert re.findall(r"--(?:group-)?type\b", help_of("group list", capsys)) == ["--type"]
+    assert "`--type`, `--group-type`" in pages()["group.md"]
 
 
 def test_the_dashboard_accepts_a_replaced_change_without_offering_it():

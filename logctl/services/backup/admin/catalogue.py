@@ -122,10 +122,14 @@ def restore(
 ) -> Unresolved:
     """Create topics from a backup, in any cluster, with their records, settings, groups and schemas.
 
-    Offsets start at 0, and groups continue at the same record. A topic with other records, a group with members and a
-    conflicting schema id are refused. A retention limit that would delete restored records at once is lifted.
+    Offsets start at 0, and groups continue at the same record. Repeat the command to continue an interrupted restore;
+    no record is written twice.
 
-    Repeat the command to continue an interrupted restore; no record is written twice. --timeout limits each wait.
+    Details:
+    A topic with other records, a group with members and a conflicting schema id are refused. A retention limit that
+    would delete restored records at once is lifted.
+
+    --timeout limits each wait.
     """
     from logctl.admin.configs.input import plain_settings
     from logctl.services.backup.admin.location import StoreOptions

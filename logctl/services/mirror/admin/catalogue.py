@@ -72,10 +72,13 @@ def status(
 ) -> View:
     """Show how far each topic is behind its source, what a failover would lose now, and why a partition has stopped.
 
+    Exits with code 1 if a partition has stopped, or if the mirror reports a problem with topics, groups, ACLs or
+    schemas.
+
+    Details:
     BEHIND counts the records that exist only on the source, without transaction markers and aborted records. '<=' marks
     an upper limit. If the source cannot be reached, the figures are those that the mirror last reported, marked with
-    '?', and AGE is their age. Exits with code 1 if a partition has stopped, or if the mirror reports a problem with
-    topics, groups, ACLs or schemas.
+    '?', and AGE is their age.
     """
     from logctl.services.mirror.admin.status import mirror_status
 
@@ -160,10 +163,13 @@ def verify(
 ) -> View:
     """Compare the records and group offsets of the source with their copies, and account for what is not copied.
 
-    Compares key, value, headers, timestamp, order and offset map; the mirror may be running or failed over. A running
-    mirror gets up to --timeout to copy what the source holds now. Records that retention or compaction has removed on
-    one side are counted as not compared, and after compaction the newest record of each key must agree. A difference
-    is named by its offsets; no data of a record is printed. --timeout limits each wait, not the whole comparison.
+    Compares key, value, headers, timestamp, order and offset map; the mirror may be running or failed over.
+
+    Details:
+    A running mirror gets up to --timeout to copy what the source holds now. Records that retention or compaction has
+    removed on one side are counted as not compared, and after compaction the newest record of each key must agree. A
+    difference is named by its offsets; no data of a record is printed. --timeout limits each wait, not the whole
+    comparison.
 
     Exits with 0 if no difference was found and nothing is missing, 1 for a difference, and 4 if a partition or a group
     could not be read. Exits with 6 if a selected topic, record or group offset is not copied, or if nothing could be
@@ -210,10 +216,12 @@ def failover(
 ) -> Unresolved:
     """Stop a mirror permanently, and move the consumer groups to the target.
 
-    Stop the source's producers and consumers first. The command waits until every record has been copied, stops the
-    mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back. While it
-    waits, --timeout limits the time without progress. With --source-lost it does not wait, and reports for each group
-    how many records may be read again or are lost. A repeated command completes an interrupted failover.
+    Stop the source's producers and consumers first. With --source-lost the command does not wait, and reports for each
+    group how many records may be read again or are lost. A repeated command completes an interrupted failover.
+
+    Details:
+    The command waits until every record has been copied, stops the mirror, commits each group's translated offsets, and
+    applies the settings and ACLs that were held back. While it waits, --timeout limits the time without progress.
 
     The command refuses while a selected topic with records, or a selected group with offsets, is left behind, until
     --leave names it. `logctl mirror account` lists these items.
@@ -242,12 +250,14 @@ def resume(
 ) -> Unresolved:
     """Continue copying stopped partitions, and accept the loss or the mixed data that the preview names.
 
+    For a topic without a stopped partition, the command accepts the source's changes of settings that wait because they
+    would delete copied records, such as a lower retention.ms.
+
+    Details:
     A stop whose cause can be removed, such as a missing permission, ends by itself and needs no command.
 
-    For a topic without a stopped partition, the command accepts the source's changes of settings that wait because they
-    would delete copied records, such as a lower retention.ms. With --follow or --keep it decides only on the named
-    settings: `--keep retention.ms` refuses that change, and `--follow retention.ms` gives up a value that you have set
-    on the target.
+    With --follow or --keep it decides only on the named settings: `--keep retention.ms` refuses that change, and
+    `--follow retention.ms` gives up a value that you have set on the target.
     """
     from logctl.services.mirror.admin.resume import ResumeMirror
     from logctl.services.mirror.admin.setting_decisions import SettingChoice

@@ -330,9 +330,12 @@ def import_(
 ) -> Unresolved:
     """Add the schemas of an export with their ids and versions, and set its levels and modes.
 
+    Repeating the command continues an interrupted import.
+
+    Details:
     Before anything is written, also with --dry-run, all conflicts are named, and so are schemas that logctl cannot
-    parse and settings that the export lacks. Each subject is in mode IMPORT only while it is written. Repeating the
-    command continues an interrupted import. --timeout is the longest time without progress.
+    parse and settings that the export lacks. Each subject is in mode IMPORT only while it is written. --timeout is the
+    longest time without progress.
     """
     from logctl.services.registry.admin.import_plan import ImportSchemas
 

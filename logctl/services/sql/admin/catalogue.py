@@ -71,9 +71,12 @@ def apply(
 ) -> Unresolved:
     """Create streams, tables and continuous queries. A definition that exists already is left unchanged.
 
-    Accepts CREATE, INSERT INTO ... SELECT and SET, and writes all definitions or none. A DROP must be the only
-    statement. CREATE OR REPLACE changes a definition, and may delete its results to compute them again.
-    A new query starts at the earliest offsets, unless SET 'auto.offset.reset' = 'latest' comes before it.
+    Accepts CREATE, INSERT INTO ... SELECT and SET, and writes all definitions or none. CREATE OR REPLACE changes a
+    definition, and may delete its results to compute them again.
+
+    Details:
+    A DROP must be the only statement. A new query starts at the earliest offsets, unless SET 'auto.offset.reset' =
+    'latest' comes before it.
     """
     from logctl.services.sql.admin.definitions.apply import ApplyStatements
 
