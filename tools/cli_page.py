@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 import typer
 
+from logctl.admin.changes.registry import CatalogueEntry, entries_of, nouns
 from logctl.admin.command_nesting import PARENTS, nested, unnested
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.completion.complete import TREE
@@ -154,6 +155,16 @@ about confirmation and plans. Exceptions are described with the command.
 """
 
 
+_OTHER_SPELLINGS = """\
+## Other spellings
+
+The help shows only the preferred spelling. `ls` works for `list`, and `describe` for `show`. Each command's page lists
+further names of an option after the preferred name. The following spellings work too.
+
+| Preferred | Also accepted |
+| --- | --- |
+"""
+
 _KNOWN_WORDS = """\
 ## Words of other tools
 
@@ -242,7 +253,21 @@ def index() -> str:
         if not group.hidden
     )
     common = _COMMON_OPTIONS + "".join(_common_options())
-    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{common}\n{_known_words()}"
+    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{common}\n{_spellings()}"
+
+
+def _spellings() -> str:
+    """Return the sections on the spellings that work, and that the help does not show."""
+    rows = []
+    for entry in (entry for noun in nouns() for entry in entries_of(noun, CatalogueEntry).values()):
+        if entry.replaced_by:
+            rows.append(f"| `{entry.replaced_by}` | `{entry.name}`, with its own options |\n")
+            continue
+        rows += [f"| `{entry.name}` | `{entry.noun} {alias}` |\n" for alias in entry.aliases]
+        for field in entry.fields:
+            shown = field.about.value if field.positional else field.option
+            rows += [f"| `{entry.name} {shown}` | `{flag}` |\n" for flag in field.about.also]
+    return f"{_OTHER_SPELLINGS}{''.join(sorted(rows))}\n{_known_words()}"
 
 
 def _known_words() -> str:

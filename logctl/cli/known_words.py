@@ -61,6 +61,14 @@ _ROWS: Final[dict[str, Meaning]] = {
     "cluster logdirs": "logdir",
     "cluster txn": "txn",
     "cluster quotas": "quota",
+    # The usual verbs, where a released command has another verb.
+    **{
+        f"{noun} describe": f"{noun} show"
+        for noun in ("audit", "context", "metrics", "playbook", "reassign", "reassign throttle", "schema")
+    },
+    "context create": "context add",
+    "context delete": "context remove",
+    "connect plugin delete": "connect plugin remove",
     # Topics and records.
     "topic consume": "record consume",
     "topic consume -o|--offset": Advice("give the start with --from: beginning, end, an offset, -N or a time"),
@@ -111,6 +119,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "group seek|reset-offsets": _RESET,
     "group offset-delete": _use("group delete-offsets GROUP --topic TOPIC"),
     "group offsets": "group lag",
+    "group lag|describe|members --all": "--all-groups",
     "group list -s|--states": "--state",
     "group reset|delete-offsets|lag -t": "--topic",
     "group reset --oldest": "--to-earliest",

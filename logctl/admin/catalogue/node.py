@@ -391,9 +391,8 @@ def secure(
     clients are refused. To go back, run the command with the previous stage.
 
     Details:
-    allow: clients may log in over TLS, at the same addresses. prefer: nodes use TLS between each other, and logctl
-    saves the admin user's connection settings as a context named after the data folder. require: unauthenticated
-    clients are refused.
+    At the stage `allow`, clients may log in over TLS, at the same addresses. At `prefer`, nodes use TLS between each
+    other, and logctl saves the admin user's connection settings as a context named after the data folder.
     """
     from logctl.admin.nodes.restart import RestartRequest
     from logctl.admin.nodes.rolling import RollingOptions

@@ -11,8 +11,9 @@ from logctl.admin.listings.columns import moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
-from logctl.cli.shell import output
+from logctl.cli.shell import options, output
 from logctl.cli.shell.command import cluster_command, reading
+from logctl.cli.shell.output import Format
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -58,10 +59,12 @@ def mute_command(
             help="The highest severity to mute. Default: the cause's severity; at least warning for a group.",
         ),
     ] = None,
+    form: options.Output = Format.TABLE,
 ) -> None:
     """Mute a cause of `cluster health` and the dashboard for a time, on this machine.
 
     A muted cause is still counted, and is shown again if it becomes worse. Verdict and exit code do not change.
+    With -o, the new mutes are printed as by `logctl cluster mutes`.
 
     \b
     Example:
@@ -85,10 +88,13 @@ def mute_command(
         if group not in groups:
             session.front_end.warn(f"no group is named {group!r} yet; a mute takes a name, not a pattern")
     change_mutes(health["name"], now_ms(), add=mutes)
-    duration = duration_text(duration_ms) or duration
-    for mute in mutes:
-        remark = "" if mute.name in reported else "; this cause is not reported now"
-        output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")
+    if form is Format.TABLE:
+        duration = duration_text(duration_ms) or duration
+        for mute in mutes:
+            remark = "" if mute.name in reported else "; this cause is not reported now"
+            output.write(neutral(f"muted '{mute.name}' for {duration}, up to severity {mute.severity}{remark}") + "\n")
+    else:
+        output.show(MUTES.view([mute._asdict() for mute in mutes], cluster_id=health["name"]), form)
     if cause.startswith("group ") and not any(mute.name.startswith("group-losing-records ") for mute in mutes):
         session.front_end.note("a loss of the group's records is still shown; the key Z mutes it in the dashboard")
 

@@ -27,3 +27,8 @@ def test_a_terminal_gets_lines_that_fit_and_a_pipe_gets_them_whole(bootstrap: st
     os.close(parent)
     assert max(len(line) for line in text) <= 70
     assert "…" in text[1]
+
+
+def test_a_new_mute_is_printed_in_the_requested_format(logctl, name) -> None:
+    cause = f"group-stopped group {name}"
+    assert logctl("cluster", "mute", cause, "-o", "name").out == f"{cause}\n"

@@ -216,8 +216,9 @@ def failover(
 ) -> Unresolved:
     """Stop a mirror permanently, and move the consumer groups to the target.
 
-    Stop the source's producers and consumers first. With --source-lost the command does not wait, and reports for each
-    group how many records may be read again or are lost. A repeated command completes an interrupted failover.
+    Stop the source's producers and consumers first. With --source-lost the command does not wait for the last records,
+    and reports for each group how many records may be read again or are lost. A repeated command completes an
+    interrupted failover.
 
     Details:
     The command waits until every record has been copied, stops the mirror, commits each group's translated offsets, and
@@ -256,8 +257,8 @@ def resume(
     Details:
     A stop whose cause can be removed, such as a missing permission, ends by itself and needs no command.
 
-    With --follow or --keep it decides only on the named settings: `--keep retention.ms` refuses that change, and
-    `--follow retention.ms` gives up a value that you have set on the target.
+    With --follow or --keep the command decides only on the named settings: `--keep retention.ms` refuses that change,
+    and `--follow retention.ms` gives up a value that you have set on the target.
     """
     from logctl.services.mirror.admin.resume import ResumeMirror
     from logctl.services.mirror.admin.setting_decisions import SettingChoice
