@@ -40,7 +40,7 @@ COMMANDS: Final = {
     "tier": "logctl.cli.tier",
     "audit": "logctl.cli.audit",
     "completion": "logctl.cli.completion.completion",
-    "context": "logctl.cli.context",
+    "context": "logctl.cli.context.context",
     "acl": "logctl.cli.access.acl",
     "quota": "logctl.cli.access.quota",
     "tls": "logctl.cli.access.tls",

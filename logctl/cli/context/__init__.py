@@ -1,0 +1,1 @@
+"""`logctl context`: saved connections to clusters."""
