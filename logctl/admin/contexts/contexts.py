@@ -27,8 +27,7 @@ import fcntl
 import os
 import re
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -94,35 +93,6 @@ _KNOWN: Final[dict[str, tuple[str, ...]]] = {
 }
 
 
-def made(
-    name: str,
-    bootstrap_servers: str | None,
-    pairs: Sequence[str],
-    command_config: str | None,
-    cluster_id: str | None,
-    colour: str | None,
-    guard: str,
-) -> Context:
-    """A context of what an operator typed; `pairs` are of the form name=value. Raises UsageError."""
-    from logctl.admin.contexts.properties import anchored, from_file, from_flags
-    from logctl.client.connection.client import parse_addresses
-
-    for field, value in (("guard", guard), ("colour", colour)):
-        if value is not None and value not in _KNOWN[field]:
-            raise UsageError(f"--{field} must be one of {', '.join(_KNOWN[field])}; got {value!r}")
-    properties = {given.name: anchored(given.name, given.value) for given in from_flags(pairs)}
-    named = [bootstrap_servers, properties.get("bootstrap.servers"), properties.get("metadata.broker.list")]
-    if command_config is not None:
-        command_config = os.path.abspath(os.path.expanduser(command_config))
-        named += [given.value for given in from_file(command_config)[0] if given.name == "bootstrap.servers"]
-    if not any(named) and properties.keys().isdisjoint(("connect.url", "schema.registry.url")):
-        hint = "give the bootstrap address as -b HOST:PORT"
-        raise UsageError(f"no bootstrap address was given for context {name}", hint)
-    if bootstrap_servers:
-        parse_addresses(bootstrap_servers)
-    return Context(check_name(name), bootstrap_servers, properties, command_config, cluster_id, colour, guard)
-
-
 class Contexts(NamedTuple):
     """All of them by name, in the file's order, and which one is taken when none is named."""
 
@@ -142,6 +112,9 @@ class Contexts(NamedTuple):
 
     def with_context(self, context: Context) -> Contexts:
         return self._replace(contexts={**self.contexts, context.name: context})
+
+    def with_current(self, name: str) -> Contexts:
+        return self._replace(current=self.named(name).name)
 
     def without(self, name: str) -> Contexts:
         self.named(name)
@@ -236,10 +209,9 @@ def _chmod(place: Path) -> str:
     return f"run: chmod 600 {shlex.quote(str(place))}"
 
 
-@contextmanager
-def changing() -> Iterator[list[Contexts]]:
-    """Locks the file for a change. Yields a list with its content; the list's last item at the end is written to the
-    file."""
+def update_contexts(change: Callable[[Contexts], Contexts]) -> tuple[Contexts, Contexts]:
+    """Apply `change` to the file's contexts under a lock, and return them before and after. The file is written only
+    if they differ. Raises UsageError."""
     place = path()
     try:
         make_private_folder(place.parent)
@@ -247,10 +219,10 @@ def changing() -> Iterator[list[Contexts]]:
             place.parent.chmod(0o700)
         with open(place.with_suffix(".lock"), "w", encoding="utf-8", opener=open_private) as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            held = [load()]
-            yield held
-            if len(held) > 1:
-                _save(held[-1], place)
+            before = load()
+            if (after := change(before)) != before:
+                _save(after, place)
+            return before, after
     except OSError as error:
         reason = (error.strerror or str(error)).lower()
         raise UsageError(f"contexts file {place} cannot be written: {reason}") from None

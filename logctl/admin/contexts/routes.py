@@ -25,16 +25,21 @@ _MAP_HINT: Final = (
 def with_route(
     context: Context, ssh: str | None, proxy: str | None, proxy_password: str | None, mappings: Sequence[str]
 ) -> Context:
-    """Return the context with the route that the options of `context add` describe. Raises UsageError."""
+    """Return the context with the given parts of a route added or replaced. Raises UsageError."""
     if proxy_password is not None and not secret_sources.is_reference(proxy_password):
         raise UsageError(
             "--proxy-password takes the source of the password, because other users can see a command line",
             "give env:NAME, file:PATH, keyring:SERVICE/USER or prompt:",
         )
     pairs = [mapping.partition("=")[::2] for mapping in mappings]
-    _address_map(pairs)
-    source = proxy_password and secret_sources.anchored(proxy_password)
-    context = context._replace(ssh=ssh, proxy=proxy, proxy_password=source, address_map=dict(pairs))
+    mapped = _address_map(pairs)
+    kept = {address: to for address, to in context.address_map.items() if _address(address) not in mapped}
+    context = context._replace(
+        ssh=context.ssh if ssh is None else ssh,
+        proxy=context.proxy if proxy is None else proxy,
+        proxy_password=secret_sources.anchored(proxy_password) if proxy_password else context.proxy_password,
+        address_map=kept | dict(pairs),
+    )
     _check_route(context)
     return context
 
@@ -44,7 +49,8 @@ def _check_route(context: Context) -> None:
     if context.ssh and context.proxy:
         raise UsageError(
             "a context cannot have both an SSH tunnel and a proxy",
-            "choose --ssh or --proxy; to reach the SSH host through a proxy, give it a ProxyCommand in ~/.ssh/config",
+            "choose --ssh or --proxy (`logctl context unset` removes a saved route); "
+            "to reach the SSH host through a proxy, give it a ProxyCommand in ~/.ssh/config",
         )
     for hop in context.ssh.split(",") if context.ssh is not None else ():
         match = JUMP.fullmatch(hop)
@@ -52,7 +58,10 @@ def _check_route(context: Context) -> None:
             raise UsageError("the SSH host is not valid", "write [USER@]HOST[:PORT], or a Host of ~/.ssh/config")
     user = parse_proxy_url(context.proxy).user if context.proxy is not None else None
     if context.proxy_password and not user:
-        raise UsageError("a proxy password needs a proxy URL with a user", "write the URL as http://USER@HOST:PORT")
+        raise UsageError(
+            "a proxy password needs a proxy URL with a user",
+            "write the URL as http://USER@HOST:PORT, or remove a saved password with `logctl context unset`",
+        )
     _address_map(context.address_map.items())
 
 

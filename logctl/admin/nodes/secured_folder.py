@@ -12,7 +12,7 @@ from logctl.local.secured_folder import ADMIN, admin_properties, login_propertie
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.contexts import Context
+    from logctl.admin.contexts.contexts import Context, Contexts
 
 CERTIFICATE_DAYS: Final = 825
 
@@ -58,32 +58,39 @@ def write_login(folder: Path, user: str, password: Secret) -> None:
 
 
 def save_context(folder: Path, addresses: Sequence[str]) -> None:
-    """Make the folder's context, or bring it up to date. Raises UsageError."""
-    from logctl.admin.contexts.contexts import changing, made
+    """Make the folder's context, or update its addresses and logins. Raises UsageError."""
+    from logctl.admin.contexts.contexts import Context, check_name, update_contexts
 
-    name, path = folder.name, str(admin_properties(folder))
+    name, path = check_name(folder.name), str(admin_properties(folder))
     everywhere = [address for node in local_nodes.nodes_in(folder) for address in node.addresses] or addresses
-    context = _with_logins(made(name, ",".join(everywhere), (), path, None, None, "none"), folder)
-    with changing() as held:
-        before = held[0].contexts.get(name)
-        if before is not None and before.command_config != path:
+
+    def saved(contexts: Contexts) -> Contexts:
+        context = contexts.contexts.get(name, Context(name, command_config=path))
+        if context.command_config != path:
             raise UsageError(f"a context named {name} already exists for another cluster")
-        after = held[0].with_context(context)
-        held.append(after if after.current else after._replace(current=name))
+        # The folder may have been made anew, with another cluster id and without the services' logins.
+        kept = {key: value for key, value in context.properties.items() if not value.startswith(f"file:{folder}/")}
+        context = context._replace(bootstrap_servers=",".join(everywhere), cluster_id=None, properties=kept)
+        return contexts.with_context(_with_logins(context, folder))._replace(current=contexts.current or name)
+
+    update_contexts(saved)
 
 
 def add_service_logins(folder: Path) -> bool:
     """Give the logins of the folder's services to the contexts that have its first user's login, and return whether
     there is such a context. Raises UsageError."""
-    from logctl.admin.contexts.contexts import changing
+    from logctl.admin.contexts.contexts import update_contexts
 
     path = str(admin_properties(folder))
-    with changing() as held:
-        contexts = [context for context in held[0].contexts.values() if context.command_config == path]
-        for context in contexts:
-            if (changed := _with_logins(context, folder)) != context:
-                held.append(held[-1].with_context(changed))
-    return bool(contexts)
+
+    def with_logins(contexts: Contexts) -> Contexts:
+        own = [context for context in contexts.contexts.values() if context.command_config == path]
+        for context in own:
+            contexts = contexts.with_context(_with_logins(context, folder))
+        return contexts
+
+    _, after = update_contexts(with_logins)
+    return any(context.command_config == path for context in after.contexts.values())
 
 
 def _with_logins(context: Context, folder: Path) -> Context:

@@ -103,7 +103,8 @@ def try_command(
             raise OperationFailed(
                 f"context {found} expects cluster {session.expected_cluster_id}, "
                 f"but cluster {item['cluster_id']} answered",
-                "check the context's bootstrap address, or redefine the context with `logctl context add --replace`",
+                f"correct the address with `logctl context set {found} -b HOST:PORT`, or accept another cluster with "
+                f"`logctl context unset {found} cluster-id`",
             )
         failures = broker_failures(session.cluster, session.deadline)
         item["broker_tests"] = tested_brokers(session.cluster, failures)
@@ -159,10 +160,9 @@ def _login(connection_settings: ConnectionSettings) -> str | None:
 
 
 def _remember(name: str, cluster_id: str | None) -> None:
-    from logctl.admin.contexts.contexts import changing
+    from logctl.admin.contexts.contexts import update_contexts
 
     if cluster_id is None:
         raise OperationFailed("the cluster does not report its id", "cluster ids require Apache Kafka 0.10.1 or newer")
-    with changing() as held:
-        held.append(held[0].with_context(held[0].named(name)._replace(cluster_id=cluster_id)))
+    update_contexts(lambda contexts: contexts.with_context(contexts.named(name)._replace(cluster_id=cluster_id)))
     output.note(f"context {name} now expects cluster id {cluster_id}")

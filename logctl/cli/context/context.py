@@ -5,7 +5,7 @@ from __future__ import annotations
 import typer
 
 from logctl.cli.context.connection_check import try_command
-from logctl.cli.context.editing import add_command, remove_command, use_command
+from logctl.cli.context.editing import add_command, remove_command, set_command, unset_command, use_command
 from logctl.cli.context.listing import list_command, show_command
 from logctl.cli.shell.command import add_group
 
@@ -21,6 +21,8 @@ def register(app: typer.Typer) -> None:
         show=show_command,
         use=use_command,
         add=add_command,
+        set=set_command,
+        unset=unset_command,
         remove=remove_command,
         test=try_command,
     )

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import shlex
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -29,7 +28,7 @@ from logctl.cli.shell.command import required
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.contexts import Context
+    from logctl.admin.contexts.contexts import Context, Contexts
 
 
 def use_command(name: Name) -> None:
@@ -39,10 +38,9 @@ def use_command(name: Name) -> None:
     Example:
       logctl context use local
     """
-    from logctl.admin.contexts.contexts import changing
+    from logctl.admin.contexts.contexts import update_contexts
 
-    with changing() as held:
-        held.append(held[0]._replace(current=held[0].named(name).name))
+    update_contexts(lambda contexts: contexts.with_current(name))
     output.note(f"the current context is {name}")
 
 
@@ -71,36 +69,134 @@ def add_command(
       logctl context add prod -b kafka-1.internal:9092 --ssh ops@bastion.example.com
       logctl context add compose -b localhost:19092 --map-address kafka:9092=localhost:19092
     """
-    from logctl.admin.contexts.contexts import changing, made
-    from logctl.admin.contexts.routes import with_route
+    from logctl.admin.contexts.contexts import Context, check_name, update_contexts
+    from logctl.admin.contexts.edits import ContextOptions, has_address, with_options
 
-    context = made(name, bootstrap, properties or (), command_config, cluster_id, colour, guard)
-    context = _with_store(with_route(context, ssh, proxy, proxy_password, mappings or ()), backup_store)
-    if rules is not None:
-        context = context._replace(rules=os.path.abspath(os.path.expanduser(required(rules, "--rules names no file"))))
+    options = ContextOptions(
+        bootstrap_servers=bootstrap, properties=properties, command_config=command_config, cluster_id=cluster_id,
+        colour=colour, guard=guard, rules=rules, backup_store=backup_store, ssh=ssh, proxy=proxy,
+        proxy_password=proxy_password, mappings=mappings,
+    )  # fmt: skip
+    context = with_options(Context(check_name(name)), options)
+    if not has_address(context):
+        hint = "give the bootstrap address as -b HOST:PORT"
+        raise UsageError(f"no bootstrap address was given for context {name}", hint)
     check_rules(context)
-    with changing() as held:
-        if name in held[0].contexts and not replace:
-            raise UsageError(f"context {name} already exists", "add --replace to overwrite the existing context")
-        before = held[0].contexts.get(name)
-        if before is not None:  # the inventory is kept: no flag here describes it
-            context = context._replace(node_defaults=before.node_defaults, nodes=before.nodes)
-        warnings = list(_warnings(context, before))
-        after = held[0].with_context(context)
-        held.append(after._replace(current=name) if use else after)
-    for sentence in warnings:
-        output.warn(sentence)
+    update_contexts(lambda contexts: _added(contexts, context, use=use, replace=replace))
     output.note(f"added context {name}" + (", which is now the current context" if use else ""))
     if context.route_options:
         output.note(f"next: check the route to each broker with `logctl context test {name}`")
 
 
-def _with_store(context: Context, store: str | None) -> Context:
-    if store is None:
-        return context
-    from logctl.tier.location import url_of
+def _added(contexts: Contexts, context: Context, *, use: bool, replace: bool) -> Contexts:
+    """Return the contexts with a new context, and print the warnings about it."""
+    name = context.name
+    if (before := contexts.contexts.get(name)) is not None:
+        if not replace:
+            hint = f"change single fields with `logctl context set {name}`, or add --replace to overwrite all fields"
+            raise UsageError(f"context {name} already exists", hint)
+        # The inventory is kept: no option describes it.
+        context = context._replace(node_defaults=before.node_defaults, nodes=before.nodes)
+    for sentence in (*_warnings(context), *(_losses(context, before) if before else ())):
+        output.warn(sentence)
+    contexts = contexts.with_context(context)
+    return contexts.with_current(name) if use else contexts
 
-    return context._replace(backup_store=url_of(store))
+
+def set_command(
+    name: Name,
+    bootstrap: Bootstrap = None,
+    properties: Properties = None,
+    command_config: CommandConfig = None,
+    cluster_id: ClusterId = None,
+    colour: Colour = None,
+    guard: Guard = None,
+    rules: Rules = None,
+    backup_store: BackupStore = None,
+    ssh: Ssh = None,
+    proxy: Proxy = None,
+    proxy_password: ProxyPassword = None,
+    mappings: Mappings = None,
+    use: Annotated[bool, typer.Option("--use", help="Also make the context the current context.")] = False,
+) -> None:
+    """Change the given fields of a context, without connecting. Other fields, properties and mappings stay.
+
+    \b
+    Examples:
+      logctl context set local --guard confirm --colour red
+      logctl context set local -X client.id=ops
+    """
+    from logctl.admin.contexts.edits import ContextOptions, with_options
+
+    options = ContextOptions(
+        bootstrap_servers=bootstrap, properties=properties, command_config=command_config, cluster_id=cluster_id,
+        colour=colour, guard=guard, rules=rules, backup_store=backup_store, ssh=ssh, proxy=proxy,
+        proxy_password=proxy_password, mappings=mappings,
+    )  # fmt: skip
+    options.refuse_empty(name)
+    if not (use or any(options)):
+        hint = f"add an option such as --guard confirm, or select the context with `logctl context use {name}`"
+        raise UsageError("no field to set was given", hint)
+
+    def changed(context: Context) -> Context:
+        context = with_options(context, options)
+        if rules:
+            check_rules(context)
+        for sentence in _warnings(context) if command_config or ssh else ():
+            output.warn(sentence)
+        return context
+
+    _edit(name, changed)
+    if use:
+        use_command(name)
+
+
+def unset_command(
+    name: Name,
+    fields: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="[FIELD]...",
+            help="Fields to remove, named as the options of `context set`: guard, cluster-id, ssh.",
+        ),
+    ] = None,
+    properties: Annotated[
+        list[str] | None, typer.Option("-X", metavar="NAME", help="A client property to remove. May be repeated.")
+    ] = None,
+    addresses: Annotated[
+        list[str] | None,
+        typer.Option("--map-address", metavar="ADVERTISED", help="An address to stop mapping. May be repeated."),
+    ] = None,
+) -> None:
+    """Remove fields, client properties or address mappings from a context.
+
+    \b
+    Examples:
+      logctl context unset local guard colour
+      logctl context unset local -X client.id
+    """
+    from logctl.admin.contexts.edits import without_fields
+
+    required(fields or properties or addresses, "no field to unset was named")
+    _edit(name, lambda context: without_fields(context, fields or (), properties or (), addresses or ()))
+
+
+def _edit(name: str, change: Callable[[Context], Context]) -> None:
+    """Store the change of an existing context, and print what differs."""
+    from logctl.admin.contexts.contexts import update_contexts
+    from logctl.admin.contexts.edits import differences, has_address
+
+    def edited(contexts: Contexts) -> Contexts:
+        context = change(contexts.named(name))
+        if not has_address(context) and has_address(contexts.named(name)):
+            hint = f"give another address with `logctl context set {name} -b HOST:PORT`, or remove the context"
+            raise UsageError(f"context {name} would be left without a bootstrap address", hint)
+        return contexts.with_context(context)
+
+    before, after = update_contexts(edited)
+    output.note(f"context {name} is unchanged" if before == after else f"changed context {name}")
+    for line in differences(before.named(name), after.named(name)):
+        output.note(f"  {line}")
 
 
 def check_rules(context: Context) -> None:
@@ -114,8 +210,8 @@ def check_rules(context: Context) -> None:
         output.note(f"the rules in {context.rules_path} have {counts}")
 
 
-def _warnings(context: Context, before: Context | None) -> Iterator[str]:
-    """Yield the warnings about a new context, and about what it drops of the context that it replaces."""
+def _warnings(context: Context) -> Iterator[str]:
+    """Yield the warnings about a context's file of properties and its SSH hosts."""
     from logctl.admin.contexts.inventory import tunnel_hosts
     from logctl.admin.contexts.properties import from_file, relative_paths
 
@@ -123,8 +219,6 @@ def _warnings(context: Context, before: Context | None) -> Iterator[str]:
     for host in tunnel_hosts(context):
         if ignored := [option for option in host.ssh.ignored if option.lower() != "userknownhostsfile"]:
             yield f"logctl ignores these options of ~/.ssh/config for {host.name}: {', '.join(ignored)}"
-    if before is not None:
-        yield from _losses(context, before)
 
 
 def _losses(context: Context, before: Context) -> Iterator[str]:
@@ -166,8 +260,7 @@ def remove_command(name: Name) -> None:
     Example:
       logctl context remove local
     """
-    from logctl.admin.contexts.contexts import changing
+    from logctl.admin.contexts.contexts import update_contexts
 
-    with changing() as held:
-        held.append(held[0].without(name))
+    update_contexts(lambda contexts: contexts.without(name))
     output.note(f"removed context {name}")

@@ -29,7 +29,7 @@ CommandConfig = Annotated[
     ),
 ]
 Guard = Annotated[
-    str,
+    str | None,
     typer.Option(
         "--guard",
         metavar="none|confirm|type-name|read-only",

@@ -126,8 +126,8 @@ def route_hint(route: Route, host: str, port: int) -> str:
     if route.tunnel is not None:
         return f"if the broker runs, {route.tunnel.name} needs another address: give the context {mapping}"
     return (
-        f"if the broker runs, give this machine a route with `logctl context add`: {mapping} for Docker or a forwarded "
-        "port, --ssh HOST for a bastion, or --proxy URL"
+        f"if the broker runs, give this machine a route with `logctl context set` or `add`: {mapping} for Docker or a "
+        "forwarded port, --ssh HOST for a bastion, or --proxy URL"
     )
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.admin.contexts.contexts import Context, changing
+from logctl.admin.contexts.contexts import Context, update_contexts
 
 
 @pytest.fixture(autouse=True)
@@ -26,5 +26,4 @@ def cluster() -> Iterator[ScriptedCluster]:
 
 
 def keep(*contexts: Context, current: str | None = None) -> None:
-    with changing() as held:
-        held.append(held[0]._replace(current=current, contexts={one.name: one for one in contexts}))
+    update_contexts(lambda saved: saved._replace(current=current, contexts={one.name: one for one in contexts}))

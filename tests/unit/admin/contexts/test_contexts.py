@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from logctl.admin.contexts.contexts import Context, Contexts, changing, load, made, path
+from logctl.admin.contexts.contexts import Context, Contexts, load, path, update_contexts
+from logctl.admin.contexts.edits import ContextOptions, with_options
 from logctl.common.errors import UsageError
 
 WHOLE = """
@@ -143,8 +144,7 @@ def test_it_is_written_for_its_owner_alone_and_read_back_the_same() -> None:
     before = load()
     path().unlink()
     path().parent.rmdir()
-    with changing() as held:
-        held.append(before)
+    update_contexts(lambda _: before)
     assert load() == before
     assert stat.S_IMODE(path().stat().st_mode) == 0o600
     assert stat.S_IMODE(path().parent.stat().st_mode) == 0o700
@@ -153,17 +153,15 @@ def test_it_is_written_for_its_owner_alone_and_read_back_the_same() -> None:
 
 def test_a_failure_in_between_leaves_the_file_as_it_was() -> None:
     written(WHOLE)
-    with pytest.raises(UsageError):  # noqa: PT012, SIM117 - the failure is in the middle
-        with changing() as held:
-            held.append(held[0].without("prod"))
-            held[0].named("absent")
+    with pytest.raises(UsageError):
+        update_contexts(lambda contexts: contexts.without("prod").without("absent"))
     assert path().read_text() == WHOLE
 
 
 def test_a_file_that_cannot_be_understood_is_not_written_over() -> None:
     written("contexts: [")
-    with pytest.raises(UsageError), changing() as held:
-        held.append(Contexts())
+    with pytest.raises(UsageError):
+        update_contexts(lambda _: Contexts())
     assert path().read_text() == "contexts: ["
 
 
@@ -171,16 +169,14 @@ def test_a_link_to_a_file_kept_elsewhere_stays_a_link(tmp_path: Path) -> None:
     written(WHOLE)
     kept = path().rename(tmp_path / "kept.yaml")
     path().symlink_to(kept)
-    with changing() as held:
-        held.append(held[0].without("prod"))
+    update_contexts(lambda contexts: contexts.without("prod"))
     assert path().is_symlink()
     assert "prod" not in kept.read_text()
 
 
 def test_many_at_once_lose_nothing() -> None:
     def add(number: int) -> None:
-        with changing() as held:
-            held.append(held[0].with_context(Context(f"c{number}", "x:1")))
+        update_contexts(lambda contexts: contexts.with_context(Context(f"c{number}", "x:1")))
 
     threads = [threading.Thread(target=add, args=(number,)) for number in range(8)]
     for thread in threads:
@@ -206,7 +202,9 @@ def test_a_context_means_the_same_from_every_folder(tmp_path: Path, monkeypatch:
         "sasl.jaas.config": "x.PlainLoginModule required username='a/b' password='file:pw';",
         "client.id": "a/b",
     }
-    kept = made("a", "b:1", [f"{name}={value}" for name, value in given.items()], None, None, None, "none").properties
+    kept = with_options(
+        Context("a"), ContextOptions(properties=[f"{name}={value}" for name, value in given.items()])
+    ).properties
     assert kept == {
         "ssl.ca.location": f"{tmp_path}/ca.pem",
         "ssl.keystore.password": f"file:{tmp_path}/store.pw",

@@ -36,8 +36,9 @@ def own_folders(tmp_path, monkeypatch):
 
 
 def save_context(properties):
-    with contexts.changing() as held:
-        held.append(contexts.Contexts("prod", {"prod": contexts.Context("prod", properties=properties)}))
+    contexts.update_contexts(
+        lambda _: contexts.Contexts("prod", {"prod": contexts.Context("prod", properties=properties)})
+    )
 
 
 def get(kind, **flags):
@@ -113,9 +114,8 @@ def test_without_an_address_the_error_names_the_flag():
 
 
 def test_a_local_service_is_used_only_for_its_own_cluster():
-    with contexts.changing() as held:
-        saved = {name: contexts.Context(name, "127.0.0.1:1", cluster_id=name) for name in ("own", "other")}
-        held.append(contexts.Contexts(None, saved))
+    saved = {name: contexts.Context(name, "127.0.0.1:1", cluster_id=name) for name in ("own", "other")}
+    contexts.update_contexts(lambda _: contexts.Contexts(None, saved))
     with scripted_http(lambda _: (200, {})) as server, claimed_name("connect", None) as name:
         publish_service(LocalService(name, "connect", "running", os.getpid(), server.url, "own", "127.0.0.1:1"))
         assert get(CONNECT, context="own").ok
@@ -128,8 +128,9 @@ def test_a_local_service_is_used_only_for_its_own_cluster():
 @pytest.fixture
 def local_service():
     """Describes a service of the context's cluster. No request is sent to its URL."""
-    with contexts.changing() as held:
-        held.append(contexts.Contexts("own", {"own": contexts.Context("own", "127.0.0.1:1", cluster_id="own")}))
+    contexts.update_contexts(
+        lambda _: contexts.Contexts("own", {"own": contexts.Context("own", "127.0.0.1:1", cluster_id="own")})
+    )
 
     def describe(kind, identity, port, state="running", **fields):
         with ExitStack() as lock:
@@ -244,8 +245,7 @@ def test_a_plan_is_refused_for_a_service_at_other_urls():
 
 def test_a_routed_context_does_not_take_the_service_of_a_local_cluster_with_its_address():
     far = contexts.Context("far", "127.0.0.1:1", address_map={"127.0.0.1:1": f"127.0.0.1:{free_port()}"})
-    with contexts.changing() as held:
-        held.append(contexts.Contexts(None, {"far": far}))
+    contexts.update_contexts(lambda _: contexts.Contexts(None, {"far": far}))
     with scripted_http(lambda _: (200, {})) as server, claimed_name("connect", None) as name:
         publish_service(LocalService(name, "connect", "running", os.getpid(), server.url, "own", "127.0.0.1:1"))
         with pytest.raises(Unreachable):
