@@ -102,6 +102,8 @@ def _lost(released: Any, today: Any, path: str = "") -> Iterator[str]:
             else:
                 yield f"{below} was {value!r} and is missing"
     elif isinstance(released, list):
+        if path.startswith("api: "):  # a positional parameter may become optional
+            today = [*today, *(parameter.partition("=")[0] for parameter in today if not parameter.endswith(", named"))]
         yield from (f"{path} was there with {one!r}" for one in released if one not in today)
     elif released != today:
         yield f"{path} was {released!r} and is {today!r}"

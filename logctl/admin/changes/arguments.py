@@ -30,8 +30,8 @@ class Argument(NamedTuple):
     live names. `option`: the shell's flag where it is not the parameter's name. `also`: further flags, of Apache's
     tools, which work and are not shown; a positional argument may have some as well. `missing`: the message when a
     required argument is not given, where "no VALUE was named" does not fit. `also_adds`: positional values and those of
-    `also` count together; otherwise they exclude each other. `aliases`: further spellings of the flag that the help
-    shows. `hidden`: the whole option is one of Apache's tools, and not shown. `missing_hint`: the hint for `missing`.
+    `also` count together; otherwise they exclude each other. `aliases`: further spellings of the flag; the help shows
+    letters. `hidden`: the whole option is one of Apache's tools, and not shown. `missing_hint`: the hint for `missing`.
     `bare_name`: in a mapping, the name of a value that is given without one. `takes_secret`: a text argument
     also accepts a `Secret`. `is_secret_name`: selects the names in a mapping whose values the command never shows.
     """

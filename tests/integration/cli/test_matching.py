@@ -110,5 +110,5 @@ def test_playbooks_and_the_api_take_patterns(run, name, bootstrap, tmp_path):
     run(f"playbook run {tmp_path}/grow.yaml -y")
     run("topic alter --matching @* --partitions 2 --dry-run --exit-code")
     with api.connect(bootstrap) as cluster:
-        cluster.topic.alter(matching=f"{name}*", partitions=3).apply()
+        cluster.topic.alter(matching=f"{name}*", partitions=3).apply(yes=True)
     run("topic alter @b --partitions 3 --dry-run --exit-code")
