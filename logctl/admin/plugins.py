@@ -1,7 +1,8 @@
 """The list of services, and the records with which a service declares what it adds to the suite.
 
 Each service has a module `plugin` with one `PLUGIN`. Most commands read all declarations, so a declaration imports only
-this module, and names its code as text: 'package.module' or 'package.module:function', imported on use by `load`.
+this module. Functions stand in typed records beside their code, such as a `ResourceKind`. The `Plugin` names only the
+module of such a record, which `declaration` imports on use.
 A name with a leading dot is relative to the package of the services: '.NAME.admin.catalogue'.
 """
 
@@ -9,9 +10,10 @@ A name with a leading dot is relative to the package of the services: '.NAME.adm
 from collections.abc import Callable, Mapping
 from functools import cache
 from importlib import import_module
-from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from types import MappingProxyType, ModuleType
+from typing import Final, NamedTuple, TypeVar
 
+_Record = TypeVar("_Record")
 _PACKAGE: Final = "logctl.services"
 SERVICES: Final = ["registry", "connect", "sql", "mirror", "backup", "exporter"]
 """The folders of the services. Health checks, flags and dashboard views follow this order."""
@@ -56,74 +58,15 @@ class RuledAction(NamedTuple):
     is_deletion: bool = False
 
 
-class ResourceKind(NamedTuple):
-    """A kind of resource that plans observe or change."""
-
-    name: str
-    actions: str = ""
-    """The module whose ACTIONS carry out the steps 'NAME.VERB'."""
-    observe: str = ""
-    """The `snapshot.Observer` of such resources. A name without a module lies in the module of the actions."""
-    shown_by: str = "config list"
-    """The command that shows such a resource."""
-    consequences: tuple[str, ...] = ()
-    """The functions that compute what follows from a change of such resources (`consequences.assessment.Assessor`)."""
-    preview_table: str = ""
-    """The function that makes a table of a plan with steps of this kind, where the states do not suffice."""
-    needs_broker: bool = True
-    service: str = ""
-    """The HTTP service that holds the resources, which then need no broker."""
-    previews_states: bool = True
-    """False: only the steps of a preview show the change."""
-    name_ends_at: str = ""
-    """The operator confirms with the part of the resource's name before this character."""
-    names_plan: bool = False
-    """A plan with such a resource is confirmed by that resource's name alone."""
-    implies: tuple[str, ...] = ()
-    """The kinds that change along with this kind, and that a confirmation does not name."""
-    changes_cluster: bool = True
-    """False: a plan with only such steps does not count as the 'last' change."""
-    applies_despite_failure: bool = False
-    """A failed step may have taken effect, so an undo includes the step."""
-    not_restored: tuple[str, ...] = ()
-    """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
-    check_new_plan: str = ""
-    """(plan, session) -> plan. Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
-    check_aim: str = ""
-    """(plan, session) -> `Remains` events. Reads whether the operator's request is met (`changes/aims.py`)."""
-    contested_by: str = ""
-    """The kind of consequence which warns that a client keeps changing such a resource, and names the resource in the
-    field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
-    check_undo: str = ""
-    """(changes, snapshot). Refuses the undo of changes of this kind, with better advice than the general check."""
-    check_stored_steps: str = ""
-    """(steps, session, id of the undone plan or None). Refuses steps from a file or the journal that no longer fit."""
-    preview_lines: str = ""
-    """(step) -> the lines that a preview shows below a step of this kind."""
-    ruled_actions: tuple[RuledAction, ...] = ()
-    """The actions of a service from which a site can protect resources (`rules/affected.py`)."""
-    ruled_steps: str = ""
-    """(step, session) -> the ordinary steps with the same effect, which a site's rules judge in the step's place."""
-    temporary_settings: str = ""
-    """The settings that a step sets for a while, by name. A killed step leaves them behind, and can be resumed."""
-
-    @property
-    def observer(self) -> str:
-        """The full name of the observer."""
-        return self.observe if ":" in self.observe else f"{self.actions}:{self.observe}"
-
-
 class ServiceCheck(NamedTuple):
     """A health check that runs only where the cluster has the service; see `causes/services.py`."""
 
     name: str
     title: str
-    findings: str
-    """(session, view, *, is_named) -> findings, or None if the cluster has no such service."""
-    causes: str = ""
-    """(unexplained findings) -> causes. The findings that are left get a general cause."""
+    module: str
+    """The module with the `HealthReader`."""
     cause_kinds: tuple[str, ...] = ()
-    """The kinds of these causes, besides the general kinds, in the order of listing."""
+    """The kinds of the check's causes, besides the general kinds, in the order of listing."""
     incident_titles: tuple[str, ...] = ()
     """The titles of such a cause while it is recovering and when it is resolved: '{Subject} had failed'."""
     target_arguments: tuple[str, ...] = ()
@@ -165,17 +108,15 @@ class ViewEntry(NamedTuple):
 
 
 class StateSection(NamedTuple):
-    """A section of state files. With `export` it is a list that a scope can name, and otherwise a single entry."""
+    """A section of state files."""
 
     name: str
     noun: str
     """What messages call an entry."""
-    read: str
-    """(entry) -> its declarations."""
-    operations: str
-    """(operations, session, declared, *, delete, needs_secrets): adds to `state.plan.ServiceOperations`."""
-    export: str = ""
-    """(session, scope, exported) -> sections by name."""
+    module: str
+    """The module with the service's `StateFormat`."""
+    is_list: bool = True
+    """A list is exported, and a scope can name it. False: the section is a single entry."""
     service: ServiceKind | None = None
     """An export of everything leaves the section out if this service's address is not known."""
 
@@ -200,8 +141,8 @@ class QueryField(NamedTuple):
 
     name: str
     description: str
-    read: str
-    """(the field's text or template) -> a `playbooks.model.RowsQuery`."""
+    module: str
+    """The module with the `QueryReader`."""
 
 
 class Plugin(NamedTuple):
@@ -210,35 +151,36 @@ class Plugin(NamedTuple):
     commands: tuple[ServiceCommand, ...] = ()
     views: Mapping[str, ViewEntry] = MappingProxyType({})
     address: ServiceKind | None = None
-    resources: tuple[ResourceKind, ...] = ()
+    resources: Mapping[str, str] = MappingProxyType({})
+    """The module with each `ResourceKind`, by the kind's name."""
+    kinds_outside_cluster: tuple[str, ...] = ()
+    """A plan with only steps of these kinds does not count as the 'last' change."""
+    ruled_actions: tuple[RuledAction, ...] = ()
+    """The actions from which a site can protect resources (`rules/affected.py`)."""
     state_sections: tuple[StateSection, ...] = ()
     topics: tuple[StateTopic, ...] = ()
     group_prefix: str = ""
-    """The constant with which the names of the service's groups begin. Such a group never counts as idle."""
+    """The text with which the names of the service's groups begin. Such a group never counts as idle."""
     query_fields: tuple[QueryField, ...] = ()
     check: ServiceCheck | None = None
     consequences: Mapping[str, str] = MappingProxyType({})
-    """By a kind of resource that is not the service's own, a function as in `ResourceKind.consequences`."""
-    filter_backlogs: str = ""
-    """(cluster, topics, backlogs, deadline) -> the backlogs of groups that are a fault."""
-    amend_group_cause: str = ""
-    """(cause, group): replaces the cause's hint and remedies if the group belongs to the service."""
-    grant_warnings: str = ""
-    """(the ACLs to add, the present ACLs) -> warnings about what the new ACLs open through the service."""
+    """By a kind of resource that is not the service's own, the module with the `AddedConsequences`."""
+    backlog_filter: str = ""
+    """The module with the `BacklogFilter`."""
+    group_advice: str = ""
+    """The module with the `GroupAdvice`."""
+    grant_check: str = ""
+    """The module with the `GrantCheck`."""
     metrics: str = ""
-    """The module with the service's ALERTS and PANELS for `logctl metrics setup`."""
-    plan_saving: str = ""
-    """(plan, session) -> plan. In a context with a backup store, adds SAVE_FIRST to the steps that delete records."""
-    save_first: str = ""
-    """(session, the value of SAVE_FIRST) -> events. Runs before such a step, which is not sent after an error."""
-    saved_hint: str = ""
-    """(the values of SAVE_FIRST) -> the hint of a refused undo, which says how to get the saved records back."""
+    """The module with the service's `ServiceMetrics` for `logctl metrics setup`."""
+    deletion_backup: str = ""
+    """The module with the `DeletionBackup`."""
 
 
 @cache
 def plugins() -> tuple[Plugin, ...]:
     """Return the declarations of all services."""
-    return tuple(load(f".{folder}.plugin:PLUGIN") for folder in SERVICES)
+    return tuple(declaration(f".{folder}.plugin", Plugin) for folder in SERVICES)
 
 
 @cache
@@ -247,16 +189,31 @@ def service_commands() -> dict[str, ServiceCommand]:
     return {command.word: command for plugin in plugins() for command in plugin.commands}
 
 
-def load(name: str) -> Any:
-    """Import and return the module, or the module's attribute, that a declaration names."""
-    path, _, attribute = name.partition(":")
-    module = import_module(path, _PACKAGE)
-    return getattr(module, attribute) if attribute else module
+def load_module(name: str) -> ModuleType:
+    """Import and return a module that a declaration names."""
+    return import_module(name, _PACKAGE)
 
 
-def hooks(field: Callable[[Plugin], str]) -> list[Any]:
-    """Import and return what each service names in an optional field of its declaration."""
-    return [load(name) for name in map(field, plugins()) if name]
+def declarations(module: str, record: type[_Record]) -> list[_Record]:
+    """Import a module, and return its records of this class."""
+    return [value for value in vars(load_module(module)).values() if isinstance(value, record)]
+
+
+def declaration(module: str, record: type[_Record]) -> _Record:
+    """Import a module, and return its only record of this class."""
+    found = declarations(module, record)
+    assert len(found) == 1, f"{module} must declare exactly one {record.__name__}"
+    return found[0]
+
+
+def hooks(field: Callable[[Plugin], str], record: type[_Record]) -> list[_Record]:
+    """Return the record of each service that names a module in this optional field."""
+    return [declaration(module, record) for module in map(field, plugins()) if module]
+
+
+def group_prefixes() -> tuple[str, ...]:
+    """Return the texts with which the names of the services' groups begin."""
+    return tuple(plugin.group_prefix for plugin in plugins() if plugin.group_prefix)
 
 
 def needs_broker(command: str, *, has_topic: bool) -> bool:

@@ -29,14 +29,14 @@ from logctl.admin.changes.guard import (
     rule,
     rules_refusal,
 )
-from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
+from logctl.admin.changes.operation import DeletionBackup, Operation, Plan, Unresolved, refuse_other_services
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
-from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.resource_kinds import ResourceKind, resource_kind
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, remaining, vanished_warnings
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
-from logctl.admin.plugins import ResourceKind, hooks, load, service_commands
+from logctl.admin.plugins import hooks, service_commands
 from logctl.admin.rules.applicable import ruling_contexts
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -194,7 +194,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         plan = plan._replace(services=snapshot.services, service_ids=snapshot.service_ids)
     for kind in _step_kinds(plan):
         if kind.check_new_plan:
-            plan = load(kind.check_new_plan)(plan, session)
+            plan = kind.check_new_plan(plan, session)
     run = ChangeRun(session, with_saved_deletions(plan, session), origin)
     return _throttled_undo(_rechecked(run), operation) if origin.undoes else run
 
@@ -214,8 +214,8 @@ def with_saved_deletions(plan: Plan, session: Session) -> Plan:
     """Return the plan in which records are saved before their deletion, if the context names a backup store."""
     context = session.connection_settings.context
     if context is not None and context.backup_store:
-        for amend in hooks(lambda plugin: plugin.plan_saving):
-            plan = amend(plan, session)
+        for backup in hooks(lambda plugin: plugin.deletion_backup, DeletionBackup):
+            plan = backup.amend_plan(plan, session)
     return plan
 
 
@@ -266,7 +266,7 @@ def _rechecked(run: ChangeRun) -> ChangeRun:
     """Check steps that were planned earlier against the present cluster, and return the run."""
     for kind in _step_kinds(run.plan):
         if kind.check_stored_steps:
-            load(kind.check_stored_steps)(run.plan.steps, run.session, run.origin.undoes)
+            kind.check_stored_steps(run.plan.steps, run.session, run.origin.undoes)
     return run
 
 

@@ -10,8 +10,7 @@ from typing import Any, is_typeddict
 import pytest
 from support.syntax_trees import IN_ONE_WORKER, nodes_of
 
-from logctl.admin.changes.resource_kinds import resource_kinds
-from logctl.admin.plugins import load
+from logctl.admin.changes.resource_kinds import kind_modules, resource_kind
 
 pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
@@ -24,12 +23,7 @@ def arguments_type(action: Any) -> Any:
 
 
 def test_every_action_takes_a_typed_dict() -> None:
-    actions = {
-        f"{kind.name}.{verb}": action
-        for kind in resource_kinds().values()
-        if kind.actions
-        for verb, action in load(kind.actions).ACTIONS.items()
-    }
+    actions = {action.name: action.function for kind in kind_modules() for action in resource_kind(kind).actions}
     assert "topic.create" in actions
     assert [name for name, action in actions.items() if not is_typeddict(arguments_type(action))] == []
 

@@ -9,13 +9,11 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator
 
 import pytest
 from support.syntax_trees import IN_ONE_WORKER, ROOT, nodes_of
 
-from logctl.admin.changes.resource_kinds import resource_kinds
-from logctl.admin.plugins import SERVICES, load, plugins
+from logctl.admin.plugins import SERVICES, plugins
 
 pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
@@ -44,17 +42,10 @@ def shared_texts() -> list[tuple[str, str]]:
 def declared_names() -> set[str]:
     names = set()
     for plugin in plugins():
-        records = (*plugin.resources, *plugin.state_sections, *plugin.query_fields, plugin.check, plugin.address)
+        records = (*plugin.state_sections, *plugin.query_fields, plugin.check, plugin.address)
         names |= {record.name for record in records if record} | {command.word for command in plugin.commands}
-        names |= {*plugin.views, *(plugin.check.cause_kinds if plugin.check else ())}
+        names |= {*plugin.resources, *plugin.views, *(plugin.check.cause_kinds if plugin.check else ())}
     return names
-
-
-def texts_in(declaration: object) -> Iterator[str]:
-    if isinstance(declaration, str):
-        yield declaration
-    elif isinstance(declaration, tuple):
-        yield from (text for field in declaration for text in texts_in(field))
 
 
 def test_the_list_names_every_service() -> None:
@@ -88,14 +79,6 @@ def test_shared_code_has_no_table_or_branch_for_a_name_that_a_service_declares()
     assert found == ALLOWED
 
 
-def test_all_that_is_declared_by_name_exists() -> None:
-    kinds = tuple(resource_kinds().values())
-    names = {text for text in texts_in((*plugins(), *kinds)) if re.fullmatch(r"(logctl)?\.[\w.:]+", text)}
-    names |= {kind.observer for kind in kinds if kind.observe}
-    assert all(map(load, sorted(names)))
-
-
 def test_no_two_declarations_have_the_same_name() -> None:
     words = [command.word for plugin in plugins() for command in plugin.commands]
     assert len(words) == len(set(words))
-    assert all(resource_kinds()[kind.name] is kind for plugin in plugins() for kind in plugin.resources)

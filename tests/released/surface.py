@@ -185,14 +185,18 @@ def _settings() -> dict[str, dict[str, str | None]]:
 def _resource_kinds() -> list[Any]:
     """Returns no kinds for a release that has separate tables of observers and actions."""
     try:
-        return list(_module("admin.changes.resource_kinds").resource_kinds().values())
+        module = _module("admin.changes.resource_kinds")
     except LookupError:
         return []
+    names = module.kind_modules() if hasattr(module, "kind_modules") else module.resource_kinds()
+    return [module.resource_kind(name) for name in names]
 
 
 def _plan_actions() -> list[str]:
     """Names of the steps that plans and the journal may hold: 'topic.create'."""
     kinds = _resource_kinds()
+    if kinds and not isinstance(kinds[0].actions, str):  # up to 0.5.0, a kind named a module with ACTIONS
+        return sorted(action.name for kind in kinds for action in kind.actions)
     modules = {kind.name: kind.actions for kind in kinds if kind.actions}
     modules = modules or _module("admin.changes.executor", "admin.executor").MODULES
     actions = {noun: import_module(module, "logctl.services").ACTIONS for noun, module in modules.items()}

@@ -6,13 +6,14 @@ Rules have no state beyond being there, so the name of the resource is the rule 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import product
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.acls.rules import ANYONE, ANYWHERE, Filter, Rule, entry_of, rule_from, rule_of
 from logctl.admin.acls.unmatchable import acl_mismatches, principal_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
@@ -105,6 +106,12 @@ def _refuse_account_numbers(principals: Iterable[str], snapshot: Snapshot) -> No
 # -- changing them -----------------------------------------------------------------------------------------------------
 
 
+class GrantCheck(NamedTuple):
+    """Warns of what new ACLs open through a service, given the new and the present ACLs."""
+
+    warnings: Callable[[Collection[Rule], Collection[Rule]], Iterable[str]]
+
+
 class Grant(NamedTuple):
     """Add rules: allowing or denying ones."""
 
@@ -130,8 +137,8 @@ class Grant(NamedTuple):
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
         warnings = (*_doubts(wanted), *unmatched_ranges((rule.host for rule in wanted), snapshot))
-        for service_warnings in hooks(lambda plugin: plugin.grant_warnings):
-            warnings += tuple(service_warnings(missing, present))
+        for check in hooks(lambda plugin: plugin.grant_check, GrantCheck):
+            warnings += tuple(check.warnings(missing, present))
         plan = Plan(
             f"add {_count(missing or self.rules)}",
             changes=changes,
@@ -306,17 +313,17 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo(
-        "acl.grant", f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}), _risk(rules)
+        grant.name, f"restore {_rules_text(rules)}", RulesArguments({**arguments, "restores": True}), _risk(rules)
     )
-    step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
+    step = Step(revoke.name, f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
     return Plan(f"remove {_count(rules)}", changes=changes, steps=(step,), cluster_id=cluster_id, wants=_looks(rules))
 
 
 def granting(rules: Sequence[Rule]) -> Step:
     """Return the step that adds these rules. A deny rule removes access, an allow rule does not."""
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
-    undo = Undo("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE)
-    return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules), _resources(rules), undo)
+    undo = Undo(revoke.name, f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE)
+    return Step(grant.name, f"add {_rules_text(rules)}", arguments, _risk(rules), _resources(rules), undo)
 
 
 def _risk(rules: Iterable[Rule]) -> Risk:
@@ -358,6 +365,7 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 # -- the actions of the steps ------------------------------------------------------------------------------------------
 
 
+@action("acl.grant")
 def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka has no dry run for this request. Ranges are checked again, for a plan that was
     saved."""
@@ -374,6 +382,7 @@ def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(session.cluster, subjects, session.deadline))
 
 
+@action("acl.revoke")
 def revoke(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka has no dry run for this request."""
     rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])
@@ -383,6 +392,3 @@ def revoke(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
 
 def _outcomes(rules: Iterable[Rule], refusals: Iterable[LogctlError | None]) -> Outcomes:
     return {_resource(rule): error and _with_hint(error) for rule, error in zip(rules, refusals, strict=True)}
-
-
-ACTIONS: Final = {"grant": grant, "revoke": revoke}

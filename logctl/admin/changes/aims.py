@@ -11,7 +11,6 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import load
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
@@ -22,10 +21,10 @@ def check_aims(plan: Plan, session: Session) -> Iterator[Remains]:
     """Yield what remains after a plan that is verified or has no steps. A check that cannot read the cluster yields a
     warning. The checks' time does not count against the session's deadline."""
     kinds = (*plan.aims, *(step.action.partition(".")[0] for step in plan.steps))
-    for name in filter(None, dict.fromkeys(resource_kind(kind).check_aim for kind in kinds)):
+    for check in filter(None, dict.fromkeys(resource_kind(kind).check_aim for kind in kinds)):
         deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
         try:
-            yield from load(name)(plan, session._replace(deadline=deadline))
+            yield from check(plan, session._replace(deadline=deadline))
         except LogctlError as error:
             yield Remains(warning("unknown", f"the result could not be checked: {error.message}"))
         session.deadline.extend(deadline.elapsed_s)

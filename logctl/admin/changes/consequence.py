@@ -1,4 +1,4 @@
-"""One consequence of a plan, as data. `admin/consequences` computes them."""
+"""One consequence of a plan, as data. The `consequences` of each `ResourceKind` compute them."""
 
 from __future__ import annotations
 

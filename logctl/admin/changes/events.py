@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Generator, Iterable, Mapping
+from typing import NamedTuple
 
 from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.operation import Change, Step
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.admin.contexts.session import Session
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 Outcomes = Mapping[Resource, LogctlError | None]
@@ -156,9 +155,3 @@ Event = (
 
 RunningAction = Generator[Event, None, Outcomes]
 """A long action, which yields its progress and returns the outcomes. It may renew the deadline meanwhile."""
-
-Action = Callable[[Session, Any, bool], Outcomes | RunningAction]
-"""(session, arguments of the step, dry): does the step, or with `dry` has the cluster check it only.
-
-Each action declares its arguments as a TypedDict. A key that a later release adds is NotRequired, because stored plans
-lack it."""

@@ -29,10 +29,10 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
+from logctl.admin.changes.action import AnyAction
 from logctl.admin.changes.aims import check_aims, contested
 from logctl.admin.changes.consequence import NOT_VALIDATED, Consequence, warning
 from logctl.admin.changes.events import (
-    Action,
     ChangeIgnored,
     Event,
     ExplainedOutcomes,
@@ -50,7 +50,7 @@ from logctl.admin.changes.events import (
     Verified,
     Waiting,
 )
-from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step, refuse_other_services
+from logctl.admin.changes.operation import SAVE_FIRST, Change, DeletionBackup, Plan, Risk, Step, refuse_other_services
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import (
@@ -65,7 +65,7 @@ from logctl.admin.changes.state_check import (
     state_of,
 )
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import hooks, load
+from logctl.admin.plugins import hooks
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.validation import unvalidated_sentence
@@ -112,18 +112,16 @@ class Recorder:
     def ended(self, outcome: str, error: LogctlError | None) -> None: ...
 
 
-def action_named(name: str) -> Action:
+def action_named(name: str) -> AnyAction:
     """Return the action that a step names. Raises UsageError for an unknown name, which an edited plan file may
     have."""
-    noun, _, verb = name.partition(".")
-    module = resource_kind(noun).actions
-    known: Mapping[str, Action] = load(module).ACTIONS if module else {}
-    if verb not in known:
+    known = {action.name: action for action in resource_kind(name.partition(".")[0]).actions}
+    if name not in known:
         raise UsageError(
             f"the plan has the unknown action {name!r}",
             "the plan was edited, or made by another logctl version: plan the change again with this version",
         )
-    return known[verb]
+    return known[name]
 
 
 def validate(plan: Plan, session: Session, left: Remaining | None = None) -> Iterator[Event]:
@@ -384,8 +382,8 @@ class _Run:
         resources = about(self._plan, step)
         try:
             if SAVE_FIRST in step.arguments:
-                for save in hooks(lambda plugin: plugin.save_first):
-                    yield from save(self._session, step.arguments[SAVE_FIRST])
+                for backup in hooks(lambda plugin: plugin.deletion_backup, DeletionBackup):
+                    yield from backup.save(self._session, step.arguments[SAVE_FIRST])
             done = action_named(step.action)(self._session, step.arguments, False)
             outcomes = (yield from done) if isinstance(done, Generator) else done
         except DeadlineExceeded as lost:

@@ -9,8 +9,8 @@ from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from
-from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, State
+from logctl.admin.plugins import plugins
 from logctl.common.errors import Declined, UsageError
 
 if TYPE_CHECKING:
@@ -83,8 +83,8 @@ class JournalledPlan:
     @property
     def changes_cluster(self) -> bool:
         """Return False for a plan whose steps all work elsewhere, such as a backup."""
-        kinds = [resource_kind(step["action"].partition(".")[0]) for step in self.document["steps"]]
-        return not kinds or any(kind.changes_cluster for kind in kinds)
+        kinds = {step["action"].partition(".")[0] for step in self.document["steps"]}
+        return not kinds or bool(kinds.difference(*(plugin.kinds_outside_cluster for plugin in plugins())))
 
     @property
     def moves_replicas(self) -> bool:
@@ -135,7 +135,16 @@ class JournalledPlan:
 
     def add(self, entry: Mapping[str, Any]) -> None:
         """Apply the plan's next journal entry. Raises LookupError, TypeError or ValueError for a malformed entry."""
-        handle = getattr(self, f"_on_{entry['event']}", None)
+        handle = {
+            "resumed": self._on_resumed,
+            "begun": self._on_begun,
+            "outcome": self._on_outcome,
+            "lost": self._on_lost,
+            "verified": self._on_verified,
+            "remains": self._on_remains,
+            "restored": self._on_restored,
+            "ended": self._on_ended,
+        }.get(entry["event"])
         if handle is not None:
             handle(entry)
         self.changed_at = entry.get("at", self.changed_at)

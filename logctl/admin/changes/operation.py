@@ -7,9 +7,9 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, Consequence, Severity
 from logctl.admin.changes.risk import Risk
@@ -17,6 +17,9 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, S
 from logctl.admin.contexts.session import Session
 from logctl.common.errors import UsageError
 from logctl.security.secrets import concealed
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.events import Event
 
 __all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 
@@ -50,8 +53,7 @@ class Undo(NamedTuple):
 
 
 class Step(NamedTuple):
-    """One request of a plan. `action` is looked up among the executor's actions; `sentence` describes it to the
-    operator.
+    """One request of a plan. `action` is the name of an `Action`; `sentence` describes the step to the operator.
 
     `about`: the resources it changes; all of the plan's when empty. `undo` is None if it cannot be undone.
     `gates` name the health checks (`admin/health/checks.py`) that must find nothing before the step begins.
@@ -144,6 +146,17 @@ class Plan(NamedTuple):
             }
         )
         return document
+
+
+class DeletionBackup(NamedTuple):
+    """How a service saves records before their deletion, in a context with a backup store."""
+
+    amend_plan: Callable[[Plan, Session], Plan]
+    """Adds SAVE_FIRST to the steps that delete records."""
+    save: Callable[[Session, Any], Iterable[Event]]
+    """Runs with the value of SAVE_FIRST before such a step, which is not sent after an error."""
+    restore_hint: Callable[[Sequence[Any]], str]
+    """Says from the values of SAVE_FIRST how to get the records back, for a refused undo."""
 
 
 PLAN_VERSION: Final = 1

@@ -11,7 +11,7 @@ from typing import Any, Final, NoReturn
 
 from logctl.admin.changes.consequence import ALSO_IN_WARNINGS, warning
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.resource_kinds import kind_modules
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.client.admin.configs import Entity
 from logctl.common.errors import UsageError
@@ -197,7 +197,7 @@ def _with_settings(value: Any, fields: tuple[str, ...]) -> Any:
 
 def _action(node: _Node) -> str:
     name = node.text()
-    if not resource_kind(name.partition(".")[0]).actions:
+    if not _is_declared(name.partition(".")[0]):
         node.refuse(f"the plan has the unknown action {_shown(name)}")
     return name
 
@@ -220,7 +220,7 @@ def _wants(node: _Node) -> SnapshotRequest:
         _known(entry, _is_entity, "is not a kind of resource with settings") for entry in node["settings"].each()
     ]
     resources = [
-        _known(entry, _is_observed, "is not a kind of resource whose state a plan can check")
+        _known(entry, _is_declared, "is not a kind of resource whose state a plan can check")
         for entry in node["looks"].each()
     ]
     return SnapshotRequest(
@@ -235,8 +235,9 @@ def _known(node: _Node, is_known: Callable[[str], bool], sentence: str) -> Resou
     return resource
 
 
-def _is_observed(kind: str) -> bool:
-    return bool(resource_kind(kind).observe)
+def _is_declared(kind: str) -> bool:
+    """Return whether the kind exists, without importing it: listings and health checks read many stored plans."""
+    return kind in kind_modules()
 
 
 def _is_entity(kind: str) -> bool:

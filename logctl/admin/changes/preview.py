@@ -21,7 +21,6 @@ from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.listings.text import neutral
-from logctl.admin.plugins import load
 from logctl.admin.wording import counted, listed
 
 _SHOWN: Final = 20
@@ -321,8 +320,8 @@ def _texts(step: Step) -> Iterator[PreviewLine]:
     """Yield what states cannot show: the changed lines of a schema or of a connector's settings, and the lines that
     the step's kind adds."""
     yield from (diff_line(line, INDENT) for line in step.arguments.get("diff", ()))
-    if name := resource_kind(step.action.partition(".")[0]).preview_lines:
-        yield from load(name)(step)
+    if lines := resource_kind(step.action.partition(".")[0]).preview_lines:
+        yield from lines(step)
 
 
 def diff_line(line: str, lead: str) -> PreviewLine:

@@ -11,7 +11,6 @@ from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.plugins import load
 from logctl.admin.wording import listed
 
 
@@ -39,7 +38,7 @@ def tables_of(changes: Sequence[Change], title: str = "") -> list[PreviewTable]:
 def step_tables(plan: Plan) -> list[PreviewTable]:
     """Return the tables that the kinds of the plan's steps make of the whole plan."""
     kinds = dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)
-    return [load(name)(plan) for kind in kinds if (name := resource_kind(kind).preview_table)]
+    return [table(plan) for kind in kinds if (table := resource_kind(kind).preview_table)]
 
 
 def deleted_groups(plan: Plan) -> PreviewTable:

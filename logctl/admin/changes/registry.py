@@ -37,7 +37,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
 from logctl.admin.command_nesting import nested
-from logctl.admin.plugins import load, service_commands
+from logctl.admin.plugins import load_module, service_commands
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -199,8 +199,7 @@ def is_noun(word: str) -> bool:
 
 def module_of(noun: str) -> ModuleType:
     command = service_commands().get(noun)
-    module: ModuleType = load(command.catalogue if command else f"{_CATALOGUE}.{noun}")
-    return module
+    return load_module(command.catalogue if command else f"{_CATALOGUE}.{noun}")
 
 
 def _noun_of(module: str) -> str:

@@ -1,286 +1,145 @@
-"""The kinds of resource that plans name: Kafka's own, and those that the services declare."""
+"""What a kind of resource declares, and the module in which each kind is declared.
+
+Plans and journals name kinds and actions as text. A command imports only the kinds that its plan names.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
-from typing import Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.plugins import ResourceKind, plugins
+from logctl.admin.plugins import declarations, plugins
 
-_KAFKA: Final = (
-    ResourceKind(
-        "topic",
-        "logctl.admin.growth.actions",
-        shown_by="topic describe",
-        check_aim="logctl.admin.topics.recreation:check_deleted_topics",
-        consequences=(
-            "logctl.admin.growth.preview:of_new_partitions",
-            "logctl.admin.consequences.service_topics:of_service_topics",
-            "logctl.admin.consequences.service_topics:of_application_topics",
-            "logctl.admin.consequences.dead_letters:of_dead_letters",
-            "logctl.admin.consequences.deletions:of_deleted_topics",
-            "logctl.admin.consequences.retention:of_retention",
-            "logctl.admin.consequences.retention:of_unused_retention",
-            "logctl.admin.consequences.retention:of_disabled_tiering",
-            "logctl.admin.consequences.topics:of_new_topics",
-            "logctl.admin.consequences.topics:of_unsupported_settings",
-            "logctl.admin.consequences.topics:of_write_tolerance",
-            "logctl.admin.consequences.topics:of_added_partitions",
-            "logctl.admin.consequences.topics:of_batch_limit",
-            "logctl.admin.consequences.compaction:of_compaction",
-        ),
-    ),
-    ResourceKind(
-        "config",
-        "logctl.admin.configs.changes",
-        consequences=(
-            "logctl.admin.consequences.dead_letters:of_dead_letters",
-            "logctl.admin.consequences.delivery_limit:of_delivery_limit",
-            "logctl.admin.consequences.inherited_settings:of_broker_settings",
-            "logctl.admin.consequences.inherited_settings:of_defaults",
-        ),
-    ),
-    ResourceKind(
-        "broker",
-        "logctl.admin.nodes.decommission",
-        "logctl.admin.nodes.nodes:observe_brokers",
-        shown_by="node list",
-        consequences=("logctl.admin.nodes.consequences:of_departures",),
-    ),
-    ResourceKind(
-        "feature",
-        "logctl.admin.nodes.features",
-        "observe_features",
-        shown_by="cluster features",
-        consequences=(
-            "logctl.admin.consequences.features:of_features",
-            "logctl.admin.consequences.dead_letters:of_dead_letters",
-        ),
-    ),
-    ResourceKind(
-        "partition",
-        "logctl.admin.topics.elections",
-        "observe_partitions",
-        shown_by="partition list",
-        consequences=(
-            "logctl.admin.consequences.elections:of_preferred_elections",
-            "logctl.admin.consequences.elections:of_unclean_elections",
-        ),
-    ),
-    ResourceKind("hidden-topics", observe="logctl.admin.topics.hidden:observe_hidden_topics"),
-    ResourceKind(
-        "log",
-        "logctl.admin.topics.delete_records",
-        "observe_logs",
-        shown_by="partition list",
-        consequences=(
-            "logctl.admin.consequences.service_topics:of_service_topics",
-            "logctl.admin.consequences.service_topics:of_application_topics",
-            "logctl.admin.consequences.deletions:of_trimmed_logs",
-        ),
-    ),
-    ResourceKind(
-        "group",
-        "logctl.admin.groups.changes",
-        "observe_groups",
-        shown_by="group describe",
-        consequences=("logctl.admin.groups.consequences:of_offsets",),
-        not_restored=("type",),
-        check_aim="logctl.admin.groups.overwritten:check_offsets",
-        contested_by="still-committing",
-        check_undo="logctl.admin.groups.overwritten:refuse_late_undo",
-    ),
-    ResourceKind(
-        "member",
-        "logctl.admin.groups.members",
-        "observe_members",
-        shown_by="group members",
-        consequences=("logctl.admin.groups.consequences:of_removed_members",),
-    ),
-    ResourceKind(
-        "user",
-        "logctl.admin.users.users",
-        "observe_users",
-        shown_by="user list",
-        consequences=("logctl.admin.users.consequences:of_users",),
-    ),
-    ResourceKind("login-settings", observe="logctl.admin.users.users:observe_login_settings"),
-    ResourceKind("security", "logctl.admin.nodes.securing", "observe_stages"),
-    ResourceKind(
-        "token",
-        "logctl.admin.users.tokens",
-        "observe_tokens",
-        shown_by="token list",
-        consequences=("logctl.admin.users.consequences:of_tokens",),
-    ),
-    ResourceKind("token-file", observe="logctl.admin.users.tokens:observe_token_files", shown_by="token list"),
-    ResourceKind(
-        "acl",
-        "logctl.admin.acls.acls",
-        "observe_acls",
-        shown_by="acl list",
-        consequences=("logctl.admin.acls.consequences:of_acls",),
-        check_aim="logctl.admin.acls.consequences:check_access",
-    ),
-    ResourceKind(
-        "quota",
-        "logctl.admin.quotas.quotas",
-        "observe_quotas",
-        shown_by="quota list",
-        consequences=("logctl.admin.consequences.quotas:of_quotas",),
-        check_aim="logctl.admin.consequences.quotas:check_quotas",
-    ),
-    ResourceKind("setting-names", observe="logctl.admin.configs.setting_names:observe_setting_names"),
-    ResourceKind(
-        "transaction",
-        "logctl.admin.transactions.transactions",
-        "observe_transactions",
-        shown_by="txn list",
-        consequences=("logctl.admin.transactions.consequences:of_ended_transactions",),
-    ),
-    ResourceKind("open-transaction", observe="logctl.admin.transactions.transactions:observe_open"),
-    ResourceKind("quorum", observe="logctl.admin.nodes.voters:observe_quorum"),
-    ResourceKind(
-        "voter",
-        "logctl.admin.nodes.voters",
-        "observe_voters",
-        shown_by="cluster quorum",
-        consequences=("logctl.admin.nodes.consequences:of_voters",),
-    ),
-    ResourceKind(
-        "replicas",
-        "logctl.admin.moves.wave_run",
-        "logctl.admin.moves.reassignments:observe_replicas",
-        shown_by="partition list",
-        consequences=("logctl.admin.moves.consequences:of_moved_replicas",),
-        preview_table="logctl.admin.moves.journalled:grid_table",
-        check_stored_steps="logctl.admin.moves.destinations:refuse_stopped_destinations",
-    ),
-    ResourceKind("moves", observe="logctl.admin.moves.reassignments:observe_moves"),
-    ResourceKind("move-facts", observe="logctl.admin.moves.facts:observe_facts"),
-    ResourceKind("throttle-access", observe="logctl.admin.moves.throttle_access:observe_access"),
-    ResourceKind("throttle-claims", observe="logctl.admin.moves.leftovers:observe_claims"),
-    ResourceKind(
-        "replica-dir",
-        "logctl.admin.moves.log_dir_moves",
-        "observe_replica_dirs",
-        shown_by="logdir describe",
-        consequences=("logctl.admin.moves.consequences:of_log_dir_moves",),
-    ),
-    ResourceKind(
-        "move",
-        "logctl.admin.moves.cancel",
-        "observe_move",
-        consequences=("logctl.admin.moves.consequences:of_cancelled_moves",),
-    ),
-    ResourceKind(
-        "compaction",
-        "logctl.admin.compaction.compaction",
-        "observe_compaction",
-        temporary_settings="logctl.admin.compaction.cleaner_settings:TEMPORARY",
-        consequences=(
-            "logctl.admin.consequences.compaction:of_triggered_size",
-            "logctl.admin.consequences.compaction:of_active_segments",
-            "logctl.admin.consequences.compaction:of_compaction",
-        ),
-    ),
-    ResourceKind(
-        "tier",
-        "logctl.admin.tier.settings",
-        "observe_tiers",
-        shown_by="tier status",
-        consequences=(
-            "logctl.admin.consequences.retention:of_retention",
-            "logctl.admin.consequences.retention:of_local_retention",
-        ),
-    ),
-    ResourceKind("tier-stores", observe="logctl.admin.tier.settings:observe_stores"),
-    ResourceKind(
-        "node",
-        "logctl.admin.nodes.decommission",
-        "observe_directories",
-        shown_by="node status",
-        consequences=("logctl.admin.nodes.consequences:of_departures",),
-    ),
-    ResourceKind(
-        "restart",
-        "logctl.admin.nodes.restart",
-        "observe_restarts",
-        name_ends_at="@",
-        consequences=("logctl.admin.nodes.consequences:of_restarts",),
-    ),
-    ResourceKind(
-        "service",
-        "logctl.admin.remote.services",
-        "observe_services",
-        name_ends_at="@",
-        consequences=("logctl.admin.nodes.consequences:of_restarts",),
-    ),
-    ResourceKind(
-        "engine",
-        "logctl.admin.nodes.engine_switch",
-        "observe_engines",
-        name_ends_at="@",
-        consequences=("logctl.admin.nodes.consequences:of_restarts",),
-    ),
-    ResourceKind(
-        "program",
-        "logctl.admin.remote.programs",
-        "observe_programs",
-        consequences=(
-            "logctl.admin.nodes.consequences:of_restarts",
-            "logctl.admin.remote.consequences:of_other_builds",
-        ),
-    ),
-    ResourceKind(
-        "process",
-        "logctl.admin.nodes.start",
-        "observe_processes",
-        shown_by="node status",
-        needs_broker=False,
-        name_ends_at="@",
-    ),
-    ResourceKind(
-        "throttles", "logctl.admin.moves.owned_throttles", "observe_throttles", shown_by="reassign throttle show"
-    ),
-    ResourceKind(
-        "machine",
-        "logctl.admin.remote.machines",
-        "observe_machines",
-        shown_by="node logs",
-        needs_broker=False,
-        check_new_plan="logctl.admin.remote.removal:checked_removal",
-        preview_lines="logctl.admin.remote.install_preview:file_lines",
-    ),
-    ResourceKind(
-        "unit",
-        "logctl.admin.remote.units",
-        "observe_units",
-        shown_by="node logs",
-        needs_broker=False,
-        consequences=("logctl.admin.nodes.consequences:of_departures",),
-    ),
-    ResourceKind(
-        "node-settings",
-        "logctl.admin.remote.quorum_settings",
-        "observe_settings",
-        shown_by="node diff",
-        needs_broker=False,
-        name_ends_at="@",
-    ),
-    ResourceKind("vote", "logctl.admin.remote.votes", "observe_votes"),
-    ResourceKind("certificate", "logctl.admin.remote.renewal", "observe_certificates", needs_broker=False),
-    ResourceKind("restore", "logctl.admin.tier.restore_run"),
-    ResourceKind("repair", "logctl.admin.tier.repair"),
-)
+if TYPE_CHECKING:
+    from logctl.admin.changes.action import AnyAction
+    from logctl.admin.changes.consequence import Consequence
+    from logctl.admin.changes.events import Remains
+    from logctl.admin.changes.operation import Change, Plan, Step
+    from logctl.admin.changes.preview import PreviewLine
+    from logctl.admin.changes.preview_tables import PreviewTable
+    from logctl.admin.changes.snapshot import Observer, Snapshot
+    from logctl.admin.contexts.session import Session
+
+Assessor = Callable[["Plan", "Session"], Iterable["Consequence"]]
+"""Gets the whole plan, once, and a session with a deadline of its own. It only reads."""
+
+
+class ResourceKind(NamedTuple):
+    """A kind of resource that plans observe or change."""
+
+    name: str
+    actions: tuple[AnyAction, ...] = ()
+    """Carry out the steps 'NAME.VERB'."""
+    observe: Observer | None = None
+    """Reads the states of such resources."""
+    shown_by: str = "config list"
+    """The command that shows such a resource."""
+    consequences: tuple[Assessor, ...] = ()
+    """Compute what follows from a change of such resources."""
+    preview_table: Callable[[Plan], PreviewTable] | None = None
+    """Makes a table of a plan with steps of this kind, where the states do not suffice."""
+    needs_broker: bool = True
+    service: str = ""
+    """The HTTP service that holds the resources, which then need no broker."""
+    previews_states: bool = True
+    """False: only the steps of a preview show the change."""
+    name_ends_at: str = ""
+    """The operator confirms with the part of the resource's name before this character."""
+    names_plan: bool = False
+    """A plan with such a resource is confirmed by that resource's name alone."""
+    implies: tuple[str, ...] = ()
+    """The kinds that change along with this kind, and that a confirmation does not name."""
+    applies_despite_failure: bool = False
+    """A failed step may have taken effect, so an undo includes the step."""
+    not_restored: tuple[str, ...] = ()
+    """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
+    check_new_plan: Callable[[Plan, Session], Plan] | None = None
+    """Completes or refuses a new plan with steps of this kind, and may ask the cluster."""
+    check_aim: Callable[[Plan, Session], Iterable[Remains]] | None = None
+    """Reads whether the operator's request is met (`changes/aims.py`)."""
+    contested_by: str = ""
+    """The kind of consequence which warns that a client keeps changing such a resource, and names the resource in the
+    field NAME. The wanted state may then never be seen, so `check_aim` judges a step that the cluster has accepted."""
+    check_undo: Callable[[Sequence[Change], Snapshot], None] | None = None
+    """Refuses the undo of changes of this kind, with better advice than the general check."""
+    check_stored_steps: Callable[[Sequence[Step], Session, str | None], None] | None = None
+    """Refuses steps from a file or the journal that no longer fit. For an undo, it gets the id of the undone plan."""
+    preview_lines: Callable[[Step], Iterable[PreviewLine]] | None = None
+    """Returns the lines that a preview shows below a step of this kind."""
+    ruled_steps: Callable[[Step, Session], Iterable[Step]] | None = None
+    """Returns the ordinary steps with the same effect, which a site's rules judge in the step's place."""
+    temporary_settings: Mapping[str, str] | None = None
+    """The settings that a step sets for a while, by name. A killed step leaves them behind, and can be resumed."""
+
+
+class AddedConsequences(NamedTuple):
+    """What a service adds to the consequences of a kind that is not its own."""
+
+    assess: Assessor
+
+
+_KAFKA: Final = {
+    "acl": "logctl.admin.acls.kinds",
+    "setting-names": "logctl.admin.configs.setting_names",
+    "group": "logctl.admin.groups.kinds",
+    "member": "logctl.admin.groups.kinds",
+    "compaction": "logctl.admin.kinds.compaction",
+    "config": "logctl.admin.kinds.config",
+    "feature": "logctl.admin.kinds.feature",
+    "log": "logctl.admin.kinds.log",
+    "partition": "logctl.admin.kinds.partition",
+    "quota": "logctl.admin.kinds.quota",
+    "tier": "logctl.admin.kinds.tier",
+    "topic": "logctl.admin.kinds.topic",
+    "move-facts": "logctl.admin.moves.facts",
+    "replicas": "logctl.admin.moves.kinds",
+    "replica-dir": "logctl.admin.moves.kinds",
+    "move": "logctl.admin.moves.kinds",
+    "throttle-claims": "logctl.admin.moves.leftovers",
+    "throttles": "logctl.admin.moves.owned_throttles",
+    "moves": "logctl.admin.moves.reassignments",
+    "throttle-access": "logctl.admin.moves.throttle_access",
+    "broker": "logctl.admin.nodes.kinds",
+    "voter": "logctl.admin.nodes.kinds",
+    "node": "logctl.admin.nodes.kinds",
+    "restart": "logctl.admin.nodes.kinds",
+    "engine": "logctl.admin.nodes.kinds",
+    "security": "logctl.admin.nodes.securing",
+    "process": "logctl.admin.nodes.start",
+    "quorum": "logctl.admin.nodes.voters",
+    "service": "logctl.admin.remote.kinds",
+    "program": "logctl.admin.remote.kinds",
+    "machine": "logctl.admin.remote.kinds",
+    "unit": "logctl.admin.remote.kinds",
+    "node-settings": "logctl.admin.remote.quorum_settings",
+    "certificate": "logctl.admin.remote.renewal",
+    "vote": "logctl.admin.remote.votes",
+    "repair": "logctl.admin.tier.repair",
+    "restore": "logctl.admin.tier.restore_run",
+    "tier-stores": "logctl.admin.tier.settings",
+    "hidden-topics": "logctl.admin.topics.hidden",
+    "transaction": "logctl.admin.transactions.kinds",
+    "open-transaction": "logctl.admin.transactions.transactions",
+    "user": "logctl.admin.users.kinds",
+    "token": "logctl.admin.users.kinds",
+    "token-file": "logctl.admin.users.tokens",
+    "login-settings": "logctl.admin.users.users",
+}
 
 
 @cache
-def resource_kinds() -> dict[str, ResourceKind]:
-    """Return all kinds by name."""
-    return {kind.name: kind for kind in (*_KAFKA, *(kind for plugin in plugins() for kind in plugin.resources))}
+def kind_modules() -> dict[str, str]:
+    """Return the module that declares each kind, of Kafka and of the services, by the kind's name."""
+    return _KAFKA | {name: module for plugin in plugins() for name, module in plugin.resources.items()}
 
 
 def resource_kind(name: str) -> ResourceKind:
-    """Return the kind of this name. A kind that is not declared has neither actions nor an observer."""
-    return resource_kinds().get(name) or ResourceKind(name)
+    """Import and return the kind of this name. A kind that is not declared has neither actions nor an observer."""
+    module = kind_modules().get(name)
+    return _kinds_in(module)[name] if module else ResourceKind(name)
+
+
+@cache
+def _kinds_in(module: str) -> dict[str, ResourceKind]:
+    return {kind.name: kind for kind in declarations(module, ResourceKind)}

@@ -13,14 +13,13 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import load
 from logctl.client.connection.client import Gathered
 from logctl.client.connection.link import NotOffered
 from logctl.client.deadline import Deadline
 from logctl.client.description import Trait, description_of
 from logctl.client.names import is_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, PartitionReassignment, refusal
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 
@@ -362,7 +361,12 @@ def _look_at(
         by_kind.setdefault(resource.kind, []).append(resource.name)
     states: dict[Resource, State] = {}
     for kind, names in by_kind.items():
-        observer: Observer = load(resource_kind(kind).observer)
+        observer = resource_kind(kind).observe
+        if observer is None:
+            raise UsageError(
+                f"{kind!r} is not a kind of resource whose state a plan can check",
+                "the plan was edited: plan the change again",
+            )
         try:
             seen = observer(session, tuple(names))
         except NeedsKRaft as error:

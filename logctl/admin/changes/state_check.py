@@ -15,7 +15,6 @@ from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
-from logctl.admin.plugins import load
 from logctl.client.admin.configs import HIDDEN, Entity
 from logctl.common.errors import StalePlan
 from logctl.security.secrets import fits_mask
@@ -127,7 +126,7 @@ def _has_temporary_settings(change: Change, seen: State, types: Types) -> bool:
     temporary = resource_kind(change.resource.kind).temporary_settings
     if not temporary or change.before is None:
         return False
-    return agrees(seen, {"configs": {**change.before["configs"], **load(temporary)}}, types)
+    return agrees(seen, {"configs": {**change.before["configs"], **temporary}}, types)
 
 
 def _between(seen: State, before: State, after: State, types: Types) -> bool:

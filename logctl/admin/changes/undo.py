@@ -11,7 +11,16 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
-from logctl.admin.changes.operation import SAVE_FIRST, Change, Plan, Risk, Step, Undo, refuse_other_services
+from logctl.admin.changes.operation import (
+    SAVE_FIRST,
+    Change,
+    DeletionBackup,
+    Plan,
+    Risk,
+    Step,
+    Undo,
+    refuse_other_services,
+)
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.changes.resource_kinds import resource_kind
@@ -25,7 +34,7 @@ from logctl.admin.changes.state_check import (
     vanished_warnings,
 )
 from logctl.admin.changes.tier_undo import without_lower_retention
-from logctl.admin.plugins import hooks, load
+from logctl.admin.plugins import hooks
 from logctl.common.errors import OperationFailed, StalePlan
 from logctl.security.secrets import concealed
 
@@ -93,7 +102,7 @@ class UndoPlan(NamedTuple):
         there = plan._replace(changes=tuple(change for change in plan.changes if change.resource in touched))
         for kind in dict.fromkeys(change.resource.kind for change in there.changes):
             if check := resource_kind(kind).check_undo:
-                load(check)([change for change in there.changes if change.resource.kind == kind], snapshot)
+                check([change for change in there.changes if change.resource.kind == kind], snapshot)
         try:
             states = standings(there, snapshot)
         except StalePlan as error:
@@ -119,7 +128,8 @@ class UndoPlan(NamedTuple):
 def _saved_hint(steps: Iterable[Step]) -> str:
     """Return how to restore the records that the steps saved before deleting them, or '' if they saved none."""
     saved = [step.arguments[SAVE_FIRST] for step in steps if SAVE_FIRST in step.arguments]
-    return "; ".join(hint(saved) for hint in hooks(lambda plugin: plugin.saved_hint)) if saved else ""
+    backups = hooks(lambda plugin: plugin.deletion_backup, DeletionBackup) if saved else []
+    return "; ".join(backup.restore_hint(saved) for backup in backups)
 
 
 def _restorable(change: Change) -> Change:

@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.history import DONE, read_history
@@ -129,6 +130,7 @@ def trigger_support(cluster: Cluster, topics: Sequence[str], deadline: Deadline)
     return max(facts, key=lambda fact: (bool(fact.obstacle), fact.support is Support.UNKNOWN))
 
 
+@action(BY_SETTINGS)
 def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) -> Outcomes | RunningAction:
     """Set the temporary values, wait for the log cleaner, and restore the settings."""
     before = arguments["before"]
@@ -343,6 +345,7 @@ def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str,
     return outcomes
 
 
+@action("compaction.restore")
 def restore(session: Session, arguments: RestoreSettingsArguments, dry: bool) -> Outcomes:
     """Restore the settings that a `compact restore` step names."""
     outcomes = {} if dry else _restore(session, arguments["before"])
@@ -383,7 +386,7 @@ class CloseTriggers(NamedTuple):
             wanted = operator_settings(now, trigger)
             changes.append(Change(resource, {"configs": now}, {"configs": wanted}))
             undo = Undo(
-                "config.change",
+                change_settings.name,
                 f"reapply the temporary compaction settings that `logctl compact trigger` set on topic {topic}",
                 _edits({topic: now}),
             )
@@ -391,7 +394,7 @@ class CloseTriggers(NamedTuple):
                 f"restore the settings of topic {topic} changed by `logctl compact trigger` (plan id {trigger.plan_id})"
             )
             arguments = RestoreSettingsArguments(before={topic: wanted})
-            steps.append(Step("compaction.restore", sentence, arguments, about=(resource,), undo=undo))
+            steps.append(Step(restore.name, sentence, arguments, about=(resource,), undo=undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
             warnings += [
                 f"{name} of topic {topic} changed after `logctl compact trigger` ran; the new value is kept"

@@ -14,11 +14,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.compaction.cleaner_settings import (
-    BY_SETTINGS,
     LAG_ADVICE,
     TEMPORARY,
     HurryArguments,
@@ -29,7 +29,6 @@ from logctl.admin.compaction.cleaner_settings import (
     operator_settings,
     partitions_left,
     refuse_running,
-    restore,
     trigger_by_settings,
     trigger_support,
     triggered,
@@ -59,7 +58,6 @@ _POLICY: Final = "cleanup.policy"
 _RATIO: Final = "min.cleanable.dirty.ratio"
 _AT_REST: Final = ("clean", "held")
 _PAUSE_S: Final = 0.3
-_TRIGGER: Final = "compaction.trigger"
 
 
 class TriggerArguments(TypedDict):
@@ -310,7 +308,7 @@ class TriggerCompaction(NamedTuple):
         partitions = [list(partition) for partition in self.places]
         if self.has_request:
             sentence = f"compact {counted(len(self.places), 'partition')} now"
-            step = Step(_TRIGGER, sentence, TriggerArguments(places=partitions, waits=self.waits))
+            step = Step(trigger.name, sentence, TriggerArguments(places=partitions, waits=self.waits))
             return Plan(
                 f"compact {what}", changes=stays, steps=(step,), cluster_id=snapshot.cluster_id, wants=self.wants()
             )
@@ -323,7 +321,7 @@ class TriggerCompaction(NamedTuple):
             for name, own in self.settings.items()
         )
         arguments = HurryArguments(places=partitions, before=before, closes_segments=self.closes_segments)
-        step = Step(BY_SETTINGS, sentence, arguments, Risk.DISRUPTIVE)
+        step = Step(trigger_by_settings.name, sentence, arguments, Risk.DISRUPTIVE)
         warnings = [
             f"topic {name} already has {temporary}, which `logctl compact trigger` normally sets only temporarily, and "
             "will keep these values after the compaction; if an interrupted `logctl compact trigger` on another "
@@ -342,6 +340,7 @@ class TriggerCompaction(NamedTuple):
         )
 
 
+@action("compaction.trigger")
 def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | RunningAction:
     """Ask every logctl node that holds a replica to compact the step's partitions."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]
@@ -436,6 +435,3 @@ def _until_clean(
         sentence = f"partition {place_text((topic, number))} on broker {broker} was not compacted {deadline.limit}"
         hint = f"compaction continues on the broker; run `logctl compact status {topic}` to check it"
         outcomes[compaction_of(topic)] = OperationFailed(sentence, hint)
-
-
-ACTIONS: Final = {"trigger": trigger, "hurry": trigger_by_settings, "restore": restore}

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
@@ -340,7 +341,7 @@ def _steps(parts: list[_Part]) -> tuple[Step, ...]:
 def _step(parts: list[_Part]) -> Step:
     sentence = "; ".join(part.sentence() for part in parts)
     return Step(
-        "config.change",
+        change_settings.name,
         sentence,
         _gathered([part.arguments() for part in parts]),
         max(part.risk for part in parts),
@@ -367,7 +368,7 @@ def _undo(parts: list[_Part]) -> Undo | None:
         for part, before in zip(parts, restored, strict=True)
     ]
     risk = max(part.risk_of_undoing for part in parts)
-    return Undo("config.change", f"restore {'; '.join(sentences)}", _gathered(each), risk)
+    return Undo(change_settings.name, f"restore {'; '.join(sentences)}", _gathered(each), risk)
 
 
 def _back(entity: Entity, name: str, value: str | None) -> str:
@@ -377,6 +378,7 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
 # -- the action --------------------------------------------------------------------------------------------------------
 
 
+@action("config.change")
 def change_settings(session: Session, arguments: ConfigArguments, dry: bool) -> dict[Any, LogctlError | None]:
     """The action of a ChangeSettings' step."""
     wanted = {Entity(part["kind"], part["name"]): part["changes"] for part in arguments.get("each") or [arguments]}
@@ -416,6 +418,3 @@ def _altered(name: str, value: Any) -> tuple[int, str | None]:
             f"do not apply the saved plan: run the original command again, and give {name} in that command",
         )
     return SET, value
-
-
-ACTIONS: Final = {"change": change_settings}

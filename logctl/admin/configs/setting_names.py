@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import Config, Entity, describe_settings
@@ -38,3 +39,6 @@ def settings_known(snapshot: Snapshot, look: Resource) -> tuple[Config, ...]:
     state = snapshot.states.get(look)
     found: tuple[Config, ...] = () if state is None else state["settings"]
     return found
+
+
+SETTING_NAMES_KIND: Final = ResourceKind("setting-names", observe=observe_setting_names)

@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from logctl.admin.changes.aims import check_aims
 from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.resource_kinds import AddedConsequences, Assessor, resource_kind
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import load, plugins
+from logctl.admin.plugins import hooks
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
-
-Assessor = Callable[[Plan, Session], Iterable[Consequence]]
-"""Gets the whole plan, once, and a session with a deadline of its own. It only reads."""
 
 _TIMEOUT_S: Final = 5.0
 
@@ -28,8 +25,7 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
     if not plan.steps:
         return tuple(event.consequence for event in check_aims(plan, session))
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
-    names = dict.fromkeys(name for kind in dict.fromkeys(kinds) for name in _assessor_names(kind))
-    assessors: list[Assessor] = [load(name) for name in names]
+    assessors = dict.fromkeys(assess for kind in dict.fromkeys(kinds) for assess in _assessors(kind))
     consequences = [
         consequence
         for assess in assessors
@@ -40,9 +36,9 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
     return tuple(sorted(consequences, key=lambda consequence: -consequence.severity))
 
 
-def _assessor_names(kind: str) -> list[str]:
-    added = (plugin.consequences[kind] for plugin in plugins() if kind in plugin.consequences)
-    return [*resource_kind(kind).consequences, *added]
+def _assessors(kind: str) -> list[Assessor]:
+    added = hooks(lambda plugin: plugin.consequences.get(kind, ""), AddedConsequences)
+    return [*resource_kind(kind).consequences, *(service.assess for service in added)]
 
 
 def _assessed(assess: Assessor, plan: Plan, session: Session) -> Iterator[Consequence]:

@@ -8,13 +8,13 @@ offsets can be undone by the same action: with the offset before, or None where 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from typing import Any, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.lag.measure import positions_of
-from logctl.admin.groups.operations import GroupArguments, SetOffsetsArguments
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import delete_group, describe
 from logctl.client.admin.offsets import alter_offsets, delete_offsets
@@ -25,6 +25,17 @@ from logctl.client.routing import Cluster
 
 Offsets = Mapping[TopicPartition, int | None]
 """TopicPartition -> offset, None for no position."""
+
+
+class GroupArguments(TypedDict):
+    group: str
+
+
+class SetOffsetsArguments(GroupArguments):
+    type: NotRequired[str | None]
+    offsets: list[list[Any]]  # [topic, partition, offset]; None deletes the offset
+    remove_members: NotRequired[bool]
+    before: NotRequired[Mapping[str, int]]  # with remove_members
 
 
 def observe_groups(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -62,6 +73,7 @@ def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
 # -- the actions -------------------------------------------------------------------------------------------------------
 
 
+@action("group.set_offsets")
 def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> dict[Any, Any]:
     """Set a group's offsets, and delete those that are None. For `remove_members`, see `live_reset.py`. Kafka has no
     dry run for these requests."""
@@ -86,12 +98,10 @@ def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> 
     return {Resource("group", group): error}
 
 
+@action("group.delete")
 def delete(session: Session, arguments: GroupArguments, dry: bool) -> dict[Any, Any]:
     """Delete the group. Kafka has no dry run for this request."""
     if dry:
         return {}
     group = arguments["group"]
     return {Resource("group", group): delete_group(Coordinators(session.cluster), group, session.deadline)}
-
-
-ACTIONS: Final = {"set_offsets": set_offsets, "delete": delete}

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -119,7 +120,7 @@ class RemoveMembers(NamedTuple):
                 "group": self.group, "member": member.member_id, "instance": member.instance_id, "type": member.kind,
             }  # fmt: skip
             changes.append(Change(resource, state, None))
-            steps.append(Step("member.remove", sentence, arguments, Risk.DISRUPTIVE, (resource,)))
+            steps.append(Step(remove.name, sentence, arguments, Risk.DISRUPTIVE, (resource,)))
         notes = tuple(f"group {self.group} has no member {name}" for name in missing)
         if not (steps or notes):
             notes = (f"group {self.group} has no members",)
@@ -144,6 +145,7 @@ def _is_called(member: Member, name: str) -> bool:
     return name in (member.member_id, member.instance_id, member.client_id)
 
 
+@action("member.remove")
 def remove(session: Session, arguments: RemoveMemberArguments, dry: bool) -> dict[Any, Any]:
     """Remove a member from its group. Kafka has no dry run for this request."""
     if dry:
@@ -153,9 +155,6 @@ def remove(session: Session, arguments: RemoveMemberArguments, dry: bool) -> dic
         Coordinators(session.cluster), arguments["type"], group, member, arguments["instance"], session.deadline
     )
     return {member_resource(member, group): error}
-
-
-ACTIONS: Final = {"remove": remove}
 
 
 # -- waiting -----------------------------------------------------------------------------------------------------------

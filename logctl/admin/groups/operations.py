@@ -7,11 +7,12 @@ empty group, and its refusal names the members.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, NotRequired, TypedDict
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.changes import GroupArguments, SetOffsetsArguments, delete, set_offsets
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
 from logctl.admin.topics.matching import match_topics
@@ -25,17 +26,6 @@ from logctl.common.patterns import is_pattern
 
 _NAMED = 8
 """So many partitions a sentence names; the others are in the list of changes."""
-
-
-class GroupArguments(TypedDict):
-    group: str
-
-
-class SetOffsetsArguments(GroupArguments):
-    type: NotRequired[str | None]
-    offsets: list[list[Any]]  # [topic, partition, offset]; None deletes the offset
-    remove_members: NotRequired[bool]
-    before: NotRequired[Mapping[str, int]]  # with remove_members
 
 
 def group_resource(name: str) -> Resource:
@@ -79,15 +69,15 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
         before = {"state": state["state"], "offsets": held}
     change = Change(resource, before, {"offsets": {key(at): offset for at, offset in offsets.items()}})
     back = Undo(
-        "group.delete", f"delete group {group}, which did not exist before logctl set its offsets",
+        delete.name, f"delete group {group}, which did not exist before logctl set its offsets",
         GroupArguments(group=group), Risk.DESTRUCTIVE,
     )  # fmt: skip
     if state is not None:
         arguments = _arguments(group, kind, {at: current.get(at) for at in offsets})
         restore = f"restore the offsets that group {group} had before they were changed"
-        back = Undo("group.set_offsets", restore, arguments, Risk.DISRUPTIVE)
+        back = Undo(set_offsets.name, restore, arguments, Risk.DISRUPTIVE)
     step = Step(
-        "group.set_offsets", sentence, _arguments(group, kind, offsets), Risk.DISRUPTIVE, (resource,),
+        set_offsets.name, sentence, _arguments(group, kind, offsets), Risk.DISRUPTIVE, (resource,),
         None if kind == SHARE else back,
     )  # fmt: skip
     return change, step
@@ -230,12 +220,12 @@ class DeleteOffsets(NamedTuple):
             {"offsets": {key(at): None for at in gone}},
         )
         undo = Undo(
-            "group.set_offsets", f"restore the deleted offsets of group {self.group}",
+            set_offsets.name, f"restore the deleted offsets of group {self.group}",
             _arguments(self.group, kind, {at: current[at] for at in gone}), Risk.DISRUPTIVE,
         )  # fmt: skip
         partitions = listed(map(place_text, gone), _NAMED)
         step = Step(
-            "group.set_offsets", f"delete the committed offsets of group {self.group} in {partitions}",
+            set_offsets.name, f"delete the committed offsets of group {self.group} in {partitions}",
             _arguments(self.group, kind, dict.fromkeys(gone)), Risk.DESTRUCTIVE, (resource,),
             None if kind == SHARE else undo,
         )  # fmt: skip
@@ -332,7 +322,7 @@ def _deletion(name: str, state: Mapping[str, Any]) -> Step:
     undo = None
     if held and state["type"] != SHARE:
         arguments = _arguments(name, state["type"], held)
-        undo = Undo("group.set_offsets", f"create group {name} again with its offsets", arguments, Risk.SAFE)
+        undo = Undo(set_offsets.name, f"create group {name} again with its offsets", arguments, Risk.SAFE)
     what = f"its {len(held)} committed offsets" if len(held) != 1 else "its committed offset"
     sentence = f"delete {state['type']} group {name} and {what}"
-    return Step("group.delete", sentence, GroupArguments(group=name), Risk.DESTRUCTIVE, (group_resource(name),), undo)
+    return Step(delete.name, sentence, GroupArguments(group=name), Risk.DESTRUCTIVE, (group_resource(name),), undo)

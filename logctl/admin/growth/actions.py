@@ -1,15 +1,15 @@
-"""The actions of topics, in which added partitions also get the offsets of the topic's groups."""
+"""The action that adds partitions, and gives the topic's groups offsets there."""
 
 from __future__ import annotations
 
-from typing import Final
-
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions, create, delete
+from logctl.admin.topics.changes import AddPartitionsArguments, add_partitions
 
 
+@action("topic.add_partitions")
 def grow(session: Session, arguments: AddPartitionsArguments, dry: bool) -> Outcomes | RunningAction:
     """Add partitions, and start the topic's groups there. A plan of an earlier release changes no group."""
     if "start_groups" not in arguments:
@@ -34,6 +34,3 @@ def _grow_with_groups(session: Session, arguments: AddPartitionsArguments) -> Ru
     if not any(outcomes.values()):
         yield from starter.start()
     return outcomes
-
-
-ACTIONS: Final = {"create": create, "add_partitions": grow, "delete": delete}

@@ -29,7 +29,7 @@ from logctl.admin.groups.committed import key
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.operations import moving
 from logctl.admin.groups.whole_topics import START_SETTING
-from logctl.admin.plugins import hooks
+from logctl.admin.plugins import group_prefixes
 from logctl.admin.runner import check_rules
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import group_values
@@ -94,7 +94,7 @@ def _starts_by_itself(session: Session, group: Group) -> bool:
     cluster = session.cluster
     if group.kind != SHARE:
         is_streams = bool(group.members) and (group.kind == STREAMS or group.assignor == "stream")
-        return is_streams or group.name.startswith(tuple(hooks(lambda plugin: plugin.group_prefix)))
+        return is_streams or group.name.startswith(group_prefixes())
     if cluster.offers("DescribeCompaction") or cluster.offers("UnregisterController"):
         return True
     with suppress(LogctlError):

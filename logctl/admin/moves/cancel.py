@@ -6,8 +6,9 @@ A running reassignment is looked at as `move orders:3`; it does not exist once i
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
@@ -25,6 +26,7 @@ from logctl.admin.moves.leftovers import (
 )
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, move_state
+from logctl.admin.moves.wave_run import move_replicas
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.partitions import alter_reassignments, under_way
@@ -109,12 +111,12 @@ def _step(chosen: list[HeldPartition]) -> Step:
     named = ", ".join(place_text(one.place) for one in chosen[:3]) + (" and others" if len(chosen) > 3 else "")
     again = arguments_of(TargetReplicas(one.place, one.target) for one in chosen)
     return Step(
-        "move.cancel",
+        cancel.name,
         f"cancel the reassignment of {named} and keep the original replicas",
         CancelArguments(partitions=[list(one.place) for one in chosen]),
         Risk.DISRUPTIVE,
         tuple(map(_move, chosen)),
-        Undo("replicas.move", f"move {named} again", again, Risk.DISRUPTIVE),
+        Undo(move_replicas.name, f"move {named} again", again, Risk.DISRUPTIVE),
     )
 
 
@@ -124,6 +126,7 @@ def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 
 
+@action("move.cancel")
 def cancel(session: Session, arguments: CancelArguments, dry: bool) -> Outcomes:
     """The action of a CancelMoves's step. Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
@@ -139,6 +142,3 @@ def cancel(session: Session, arguments: CancelArguments, dry: bool) -> Outcomes:
             ended_sentence(resource) if place in ended else f"cancelled the reassignment of {resource.name}"
         )
     return outcomes
-
-
-ACTIONS: Final = {"cancel": cancel}

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.disk_room import spare_bytes
@@ -161,3 +162,6 @@ def with_min_isr(snapshot: Snapshot, minimums: Mapping[str, int]) -> Snapshot:
     """Return the snapshot with the min.insync.replicas that other steps of a plan give to some topics."""
     state = {"min_isr": {**facts_of(snapshot).min_isr, **minimums}}
     return snapshot._replace(states={**snapshot.states, MIN_ISR: state})
+
+
+MOVE_FACTS_KIND: Final = ResourceKind("move-facts", observe=observe_facts)

@@ -11,11 +11,12 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, FAILED, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
+from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import listed
-from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim
+from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import RATES, ThrottleSettings, throttle_settings
 from logctl.admin.topics.partitions import parse_place
@@ -138,7 +139,10 @@ def restoration(claims: Iterable[OpenClaim]) -> Plan:
             for broker in unreachable
         ]
         sentence = f"remove the throttles of reassignment {claim.plan_id}"
-        lift = Undo(RESTORE_THROTTLES, sentence, ClaimArguments(claim=claim._asdict()))
+        lift = Undo(restore_throttles.name, sentence, ClaimArguments(claim=claim._asdict()))
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
     return Plan("", tuple(changes), tuple(steps), warnings=tuple(warnings))
+
+
+THROTTLE_CLAIMS_KIND: Final = ResourceKind("throttle-claims", observe=observe_claims)

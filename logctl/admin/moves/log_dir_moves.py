@@ -9,10 +9,11 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Any, NamedTuple, TypedDict
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
@@ -139,12 +140,12 @@ def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]
         "replicas": [[*place, now.get(place, path)] for place, path in wanted.items()],
     }
     step = Step(
-        "replica-dir.move",
+        move_to_log_dirs.name,
         f"{what} to {listed(sorted(set(wanted.values())))}",
         LogDirArguments(broker=broker, replicas=[[*place, path] for place, path in wanted.items()]),
         Risk.DISRUPTIVE,
         tuple(change.resource for change in changes),
-        Undo("replica-dir.move", f"{what} back", back, Risk.DISRUPTIVE),
+        Undo(move_to_log_dirs.name, f"{what} back", back, Risk.DISRUPTIVE),
     )
     return Plan("", changes, (step,), warnings=warnings)
 
@@ -190,7 +191,8 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     return seen
 
 
-def move(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | RunningAction:
+@action("replica-dir.move")
+def move_to_log_dirs(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterReplicaLogDirs", session.deadline)
     wanted = {(str(topic), int(number)): str(path) for topic, number, path in arguments["replicas"]}
@@ -230,6 +232,3 @@ def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> G
         left = history.time_left()
         last = Progressed("replica", done, len(wanted), copied, total, left.likely_s if left else None)
         yield last._replace(stuck=history.stuck)
-
-
-ACTIONS: Final = {"move": move}

@@ -19,10 +19,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.action import action
 from logctl.admin.changes.automatic_rates import as_automatic, is_automatic
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, RESTORE_THROTTLES, Change, Plan, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
@@ -142,8 +144,8 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: b
     arguments = ClaimArguments(claim=claim._asdict())
     if is_implied:
         arguments[IMPLIED] = True
-    limit = Undo(SET_THROTTLES, sentence, SetThrottlesArguments({**arguments, "replaces": replaces}))
-    lift = Undo(RESTORE_THROTTLES, "restore the previous replication throttles", arguments)
+    limit = Undo(set_throttles.name, sentence, SetThrottlesArguments({**arguments, "replaces": replaces}))
+    lift = Undo(restore_throttles.name, "restore the previous replication throttles", arguments)
     steps = Step(*limit, (claim.resource,), lift), *plan.steps, Step(*lift, (claim.resource,), limit)
     return plan._replace(changes=(*plan.changes, Change(claim.resource, {}, {})), steps=steps)
 
@@ -163,6 +165,7 @@ def apply_edits(cluster: Cluster, edits: Edits, deadline: Deadline, dry: bool = 
         raise error
 
 
+@action(SET_THROTTLES)
 def set_throttles(session: Session, arguments: SetThrottlesArguments, dry: bool) -> Outcomes:
     """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
     cluster, deadline = session.cluster, session.deadline
@@ -203,6 +206,7 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
             )
 
 
+@action(RESTORE_THROTTLES)
 def restore_throttles(session: Session, arguments: ClaimArguments, dry: bool) -> Outcomes:
     """A timeout is a failure here, not a doubt: the plan has no state by which verification could settle that."""
     claim = ThrottleClaim(**arguments["claim"])
@@ -348,4 +352,9 @@ class WaveThrottle:
         apply_edits(self._cluster, edits, deadline)
 
 
-ACTIONS: Final = {"set": set_throttles, "restore": restore_throttles}
+THROTTLES_KIND: Final = ResourceKind(
+    "throttles",
+    actions=(set_throttles, restore_throttles),
+    observe=observe_throttles,
+    shown_by="reassign throttle show",
+)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partitions import parse_place, place_text
@@ -106,3 +107,6 @@ def observe_replicas(session: Session, names: tuple[str, ...]) -> ObservedStates
     for place, one in moving.items():
         states[place_text(place)] = {"brokers": sorted(set(one.replicas).difference(one.adding)), IN_PROGRESS: True}
     return ObservedStates(states, failures)
+
+
+MOVES_KIND: Final = ResourceKind("moves", observe=observe_moves)

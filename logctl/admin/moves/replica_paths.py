@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
-from logctl.admin.moves.log_dir_moves import LogDirArguments
+from logctl.admin.moves.log_dir_moves import LogDirArguments, move_to_log_dirs
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.log_dirs import describe_log_dirs
@@ -58,7 +58,7 @@ class CancelLogDirMoves(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         steps = tuple(
             Step(
-                "replica-dir.move",
+                move_to_log_dirs.name,
                 f"keep {place_text(partition)} on broker {broker} in its current log directory, {current}",
                 LogDirArguments(broker=broker, replicas=[[*partition, current]]),
                 Risk.DISRUPTIVE,

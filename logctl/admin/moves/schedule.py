@@ -28,6 +28,7 @@ from logctl.admin.moves.owned_throttles import ThrottleClaim, claim_of, throttle
 from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, WaveOptions, arguments_of, held
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_warnings
 from logctl.admin.moves.throttles import RATES
+from logctl.admin.moves.wave_run import move_replicas
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.connection.link import NotOffered
@@ -109,9 +110,9 @@ class MoveSchedule(NamedTuple):
             if copied[number] < copied[-1]:
                 forth["later"] = [copied[-1] - copied[number], busiest[-1] - busiest[number]]
             names = listed(place_text(move.place) for move in wave)
-            undo = Undo("replicas.move", f"move {names} back", back, Risk.DISRUPTIVE)
+            undo = Undo(move_replicas.name, f"move {names} back", back, Risk.DISRUPTIVE)
             about = tuple(held(move.place) for move in wave)
-            yield Step("replicas.move", sentence(wave), forth, Risk.DISRUPTIVE, about, undo)
+            yield Step(move_replicas.name, sentence(wave), forth, Risk.DISRUPTIVE, about, undo)
 
 
 def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: MoveLimits) -> MoveSchedule:

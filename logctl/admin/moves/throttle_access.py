@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
@@ -48,3 +49,6 @@ def denied_throttle_warnings(moves: Wave, snapshot: Snapshot) -> tuple[str, ...]
         f"replicas are copied without a throttle, because this user may not change the settings of {subject}; a "
         "throttle needs AlterConfigs and DescribeConfigs on the cluster and on the topics",
     )
+
+
+THROTTLE_ACCESS_KIND: Final = ResourceKind("throttle-access", observe=observe_access)

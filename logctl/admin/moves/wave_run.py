@@ -23,6 +23,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
+from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.journal import entry_time
@@ -54,7 +55,8 @@ _DELETION_DELAY_S: Final = 120.0
 """Twice the default of log.segment.delete.delay.ms."""
 
 
-def move(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
+@action("replicas.move")
+def move_replicas(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
     run = _WaveRun(session, arguments)
@@ -255,9 +257,6 @@ class _WaveRun:
         """An election that is refused leaves a leader that works, so the move has not failed."""
         if places and self._cluster.offers("ElectLeaders"):
             elect(self._session, {"kind": "preferred", "partitions": places}, False)
-
-
-ACTIONS: Final = {"move": move}
 
 
 def _is_cordon_refusal(error: LogctlError | None) -> bool:

@@ -22,9 +22,10 @@ With ZooKeeper a broker has no vote, and its registration ends with its process:
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final, NamedTuple, TypedDict
+from typing import NamedTuple, TypedDict
 
 from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.contexts.session import Session
@@ -186,18 +187,18 @@ class Decommission(NamedTuple):
         parts = []
         if self.here is not None and own is not None:
             stop = Step(
-                "node.stop", f"stop node {self.node_id}", self._arguments(), Risk.DISRUPTIVE, (self._directory,)
+                stop_node.name, f"stop node {self.node_id}", self._arguments(), Risk.DISRUPTIVE, (self._directory,)
             )
             parts.append(_Part((), (stop,)))
         if broker is not None and not self._elsewhere(snapshot):
             sentence = f"unregister broker {self.node_id}"
             arguments: BrokerArguments = {"node_id": self.node_id}
-            step = Step("broker.forget", sentence, arguments, Risk.DISRUPTIVE, (_broker(self.node_id),))
+            step = Step(forget_broker.name, sentence, arguments, Risk.DISRUPTIVE, (_broker(self.node_id),))
             before = {"host": broker["host"], "port": broker["port"]}
             parts.append(_Part((Change(_broker(self.node_id), before, None),), (step,)))
         if self.here is not None and own is not None:
             sentence = f"rename log directory {self.here.log_dir} to take it out of use, keeping its files"
-            step = Step("node.set-aside", sentence, self._arguments(), Risk.SAFE, (self._directory,))
+            step = Step(set_aside.name, sentence, self._arguments(), Risk.SAFE, (self._directory,))
             parts.append(_Part((Change(self._directory, {"in_use": True}, {"in_use": False}),), (step,)))
         return tuple(parts)
 
@@ -284,6 +285,7 @@ def observe_directories(session: Session, names: tuple[str, ...]) -> ObservedSta
 # -- doing -------------------------------------------------------------------------------------------------------------
 
 
+@action("node.stop")
 def stop_node(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that stops a node of this machine in order; one that does not run is stopped."""
     log_dir, node_id = str(arguments["log_dir"]), int(arguments["node_id"])
@@ -315,6 +317,7 @@ def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
         backoff.pause(deadline)
 
 
+@action("broker.forget")
 def forget_broker(session: Session, arguments: BrokerArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that unregisters a broker. It waits until a broker that has just stopped is fenced, because a running
     broker must stay registered."""
@@ -340,6 +343,7 @@ def wait_until_fenced(session: Session, node_id: int) -> None:
         backoff.pause(deadline)
 
 
+@action("node.set-aside")
 def set_aside(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that renames the directory of a removed node, and removes the node from the folder's settings."""
     log_dir, folder, node_id = Path(arguments["log_dir"]), Path(arguments["folder"]), int(arguments["node_id"])
@@ -386,6 +390,3 @@ def refuse_while_it_holds(session: Session, node_id: int) -> None:
             f"node {node_id} was assigned new replicas during the decommission: {summary(mine)}",
             f"run `logctl node decommission {node_id} --drain` to move all of the node's replicas to other brokers",
         )
-
-
-ACTIONS: Final = {"stop": stop_node, "set-aside": set_aside, "forget": forget_broker}

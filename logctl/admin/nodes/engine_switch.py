@@ -12,6 +12,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Final, NamedTuple, NotRequired
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -124,10 +125,10 @@ class SwitchLocalNodes(NamedTuple):
         backward = forward.copy()
         backward["engine"] = backward.pop("previous")
         back = f"restart node {node.node_id} with {ENGINE_NAMES[previous]}"
-        undo = Undo("engine.switch", back, backward, Risk.DISRUPTIVE)
+        undo = Undo(switch_engine.name, back, backward, Risk.DISRUPTIVE)
         sentence = f"restart {self.restart.facts.name(node.node_id)}: it will then run {ENGINE_NAMES[self.engine]}"
         about = (_resource(node.node_id, self.restart.folder),)
-        return Step("engine.switch", sentence, forward, Risk.DISRUPTIVE, about, undo)
+        return Step(switch_engine.name, sentence, forward, Risk.DISRUPTIVE, about, undo)
 
 
 def _tier_warnings(tiering: ClusterTiering, folder: Path, node_id: int, engine: str) -> tuple[str, ...]:
@@ -240,6 +241,7 @@ def or_put_back(
         raise
 
 
+@action("engine.switch")
 def switch_engine(session: Session, arguments: SwitchArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step."""
     if arguments["engine"] not in ENGINES:
@@ -251,6 +253,3 @@ def switch_engine(session: Session, arguments: SwitchArguments, dry: bool) -> Ou
         session.cluster, _resource(service.node_id, arguments["folder"]), service, arguments, session.deadline
     )
     return or_put_back(step, service.put_back, arguments, session.deadline)
-
-
-ACTIONS: Final = {"switch": switch_engine}

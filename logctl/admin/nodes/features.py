@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -242,7 +243,7 @@ class ChangeFeatures(NamedTuple):
         before = {change.resource.name: (change.before or {})["level"] for change in changes}
         risk = Risk.DESTRUCTIVE if self.how == LOWER_EVEN_SO else Risk.DISRUPTIVE
         return Step(
-            "feature.update",
+            update_features.name,
             f"{verb} {_levels(wanted)}",
             UpdateArguments(levels=wanted, how=self.how),
             risk,
@@ -254,7 +255,7 @@ class ChangeFeatures(NamedTuple):
         back = LOWER if self.how == RAISE else RAISE
         verb = "lower" if back == LOWER else "raise"
         arguments = UpdateArguments(levels=dict(before), how=back)
-        return Undo("feature.update", f"{verb} {_levels(before)}", arguments, Risk.DISRUPTIVE)
+        return Undo(update_features.name, f"{verb} {_levels(before)}", arguments, Risk.DISRUPTIVE)
 
     def _warnings(self, changes: list[Change]) -> tuple[str, ...]:
         if self.how == LOWER_EVEN_SO:
@@ -286,12 +287,10 @@ def _levels(levels: Mapping[str, int]) -> str:
     return ", ".join(f"{name} to {level_text(name, level)}" for name, level in levels.items())
 
 
+@action("feature.update")
 def update_features(session: Session, arguments: UpdateArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeFeatures' step. `dry`: the controller validates only, where it can (UpdateFeatures 1)."""
     refusals = update_feature_levels(
         session.cluster, arguments["levels"], arguments["how"], session.deadline, validate_only=dry
     )
     return {Resource("feature", name): error for name, error in refusals.items()}
-
-
-ACTIONS: Final = {"update": update_features}

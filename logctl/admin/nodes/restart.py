@@ -11,6 +11,7 @@ from collections.abc import Generator
 from pathlib import Path
 from typing import Final, NamedTuple, NotRequired
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.cluster_lock import only_restart_on
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, RunningAction
 from logctl.admin.changes.journal import Journal
@@ -98,7 +99,7 @@ class RestartNodes(NamedTuple):
     def _step(self, node: LocalNode) -> Step:
         arguments: RestartArguments = {**self.arguments(node), "since_ms": node.started_ms}
         sentence = f"restart {self.facts.name(node.node_id)}, and wait until its replicas are in sync"
-        return Step("restart.node", sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
+        return Step(restart_node.name, sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
 
 
 def restart_plan(title: str, steps: tuple[Step, ...], warnings: tuple[str, ...], cluster_id: str | None) -> Plan:
@@ -193,12 +194,10 @@ def rolled(
     return outcomes
 
 
+@action("restart.node")
 def restart_node(session: Session, arguments: RestartArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step: stops the node in order, starts it as it was started before, and waits for its replicas."""
     if dry:
         return {}
     resource = _named(int(arguments["node_id"]), int(arguments["since_ms"]), arguments["log_dir"])
     return rolled(session.cluster, resource, LocalNodeService(session.cluster, arguments), arguments, session.deadline)
-
-
-ACTIONS: Final = {"node": restart_node}

@@ -20,8 +20,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
@@ -145,7 +147,7 @@ class SecureNodes(NamedTuple):
         before = snapshot.states[folder]
         first = f", certificates and a super user named {ADMIN}" if before == {"stage": "off"} else ""
         sentence = f"store {_MODE}={self.stage} ({_MEANINGS[self.stage]}){first} in data folder {folder.name}"
-        store = Step("security.store", sentence, StageArguments(folder=folder.name, stage=self.stage), about=(folder,))
+        store = Step(store_stage.name, sentence, StageArguments(folder=folder.name, stage=self.stage), about=(folder,))
         effect = (
             "are refused from now on"
             if self.stage == "require"
@@ -173,6 +175,7 @@ def _stored_stage(folder: Path) -> str:
     return start_options.load(folder).settings.get(_MODE, "require") if is_secured(folder) else "off"
 
 
+@action("security.store")
 def store_stage(session: Session, arguments: StageArguments, dry: bool) -> Outcomes:
     folder, stage = Path(arguments["folder"]), arguments["stage"]
     if dry:
@@ -190,4 +193,4 @@ def store_stage(session: Session, arguments: StageArguments, dry: bool) -> Outco
     return {Resource("security", str(folder)): None}
 
 
-ACTIONS: Final = {"store": store_stage}
+SECURITY_KIND: Final = ResourceKind("security", actions=(store_stage,), observe=observe_stages)

@@ -16,8 +16,10 @@ from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
@@ -103,7 +105,7 @@ class StartNodes(NamedTuple):
         cluster_id = self.nodes[0].cluster_id
         if not changes:
             return Plan(title, notes=tuple(notes), cluster_id=cluster_id, wants=self.wants())
-        step = Step("process.start", "; ".join(actions), StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE)
+        step = Step(start_nodes.name, "; ".join(actions), StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE)
         return Plan(title, tuple(changes), (step,), tuple(notes), self.warnings, cluster_id, self.wants())
 
 
@@ -198,6 +200,7 @@ def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
         raise OperationFailed(failure.message, failure.hint)
 
 
+@action("process.start")
 def start_nodes(session: Session, arguments: StartArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of the step."""
     nodes = [_planned_node(entry, arguments["cluster_id"]) for entry in arguments["nodes"]]
@@ -270,4 +273,11 @@ def _has_joined(cluster: Cluster, planned: LocalNode, deadline: Deadline) -> boo
     return metadata.cluster_id != node.cluster_id or "broker" not in node.roles or node.node_id in metadata.brokers
 
 
-ACTIONS: Final = {"start": start_nodes}
+PROCESS_KIND: Final = ResourceKind(
+    "process",
+    actions=(start_nodes,),
+    observe=observe_processes,
+    shown_by="node status",
+    needs_broker=False,
+    name_ends_at="@",
+)

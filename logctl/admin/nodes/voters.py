@@ -21,7 +21,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -157,18 +159,18 @@ class RemoveVoter(NamedTuple):
 def addition(node_id: int, directory_id: str, listeners: Sequence[str]) -> tuple[Change, Step]:
     """The change and the step that give a vote to a node that follows with that directory."""
     arguments = VoterArguments(node_id=node_id, directory_id=directory_id, listeners=list(listeners))
-    back = Undo("voter.remove", f"remove node {node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
+    back = Undo(remove_voter.name, f"remove node {node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
     sentence = f"add node {node_id} to the quorum's voters, at {', '.join(listeners)}"
-    step = Step("voter.add", sentence, arguments, Risk.SAFE, (voter(node_id),), back)
+    step = Step(add_voter.name, sentence, arguments, Risk.SAFE, (voter(node_id),), back)
     return Change(voter(node_id), None, {"directory_id": directory_id}), step
 
 
 def removal(node_id: int, known: Mapping[str, Any]) -> tuple[Change, Step]:
     """The change and the step that take the vote of a voter away, which is `known` as it is observed."""
     arguments = VoterArguments(node_id=node_id, directory_id=known["directory_id"], listeners=[*known["listeners"]])
-    back = Undo("voter.add", f"make node {node_id} a voter again", arguments) if known["listeners"] else None
+    back = Undo(add_voter.name, f"make node {node_id} a voter again", arguments) if known["listeners"] else None
     sentence = f"remove node {node_id} from the quorum's voters"
-    step = Step("voter.remove", sentence, arguments, Risk.DISRUPTIVE, (voter(node_id),), back)
+    step = Step(remove_voter.name, sentence, arguments, Risk.DISRUPTIVE, (voter(node_id),), back)
     return Change(voter(node_id), {"directory_id": known["directory_id"]}, None), step
 
 
@@ -308,6 +310,7 @@ def _listeners(quorum: Quorum, node_id: int) -> list[str]:
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
+@action("voter.add")
 def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that gives a node a vote. The leader cannot rehearse it; it waits until the node has caught up."""
 
@@ -320,6 +323,7 @@ def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Re
     return {voter(node_id): add_raft_voter(session.cluster, node_id, directory_id, listeners, session.deadline)}
 
 
+@action("voter.remove")
 def remove_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that takes a vote away. The guard looks again: a voter may have gone since it was planned."""
 
@@ -332,4 +336,4 @@ def remove_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict
     return {} if dry else {voter(node_id): remove_raft_voter(session.cluster, node_id, directory_id, session.deadline)}
 
 
-ACTIONS: Final = {"add": add_voter, "remove": remove_voter}
+QUORUM_KIND: Final = ResourceKind("quorum", observe=observe_quorum)

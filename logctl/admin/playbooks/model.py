@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.admin.playbooks.expressions import Expression, Template
@@ -55,6 +55,12 @@ class RowsQuery(Protocol):
 
     def rows(self, session: Session, values: Sequence[Any]) -> list[dict[str, Any]]:
         """Run the query with the evaluated `values`."""
+
+
+class QueryReader(NamedTuple):
+    """Reads the text of a service's `QueryField`."""
+
+    read: Callable[[Template | str], RowsQuery]
 
 
 class CheckStep(NamedTuple):

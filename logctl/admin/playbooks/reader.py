@@ -50,6 +50,7 @@ from logctl.admin.playbooks.model import (
     Playbook,
     PlaybookParameter,
     PlaybookStep,
+    QueryReader,
     RemoteStep,
     RowsQuery,
     StepKind,
@@ -59,7 +60,7 @@ from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES, converted, para
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.playbooks.secret_values import SECRET_PLACES
 from logctl.admin.playbooks.shapes import ANY_KEY, Shape, entry_shape, shape_of_hint, shape_of_value
-from logctl.admin.plugins import load
+from logctl.admin.plugins import declaration
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SCRIPT_MAX_BYTES
 from logctl.common.files.text import read_text
@@ -455,8 +456,7 @@ def _query(name: str, field: PlaybookField, scope: _Scope) -> RowsQuery:
         field.refuse(f"the playbook variable `{ROWS}` is already defined", hint)
     text = _text(field, scope)
     with field.locating_errors():
-        query: RowsQuery = load(QUERY_FIELDS[name].read)(text)
-    return query
+        return declaration(QUERY_FIELDS[name].module, QueryReader).read(text)
 
 
 def _condition(field: PlaybookField, scope: _Scope) -> Expression:

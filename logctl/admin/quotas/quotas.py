@@ -13,6 +13,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -319,14 +320,14 @@ class ChangeQuota(NamedTuple):
     def _step(self, before: Mapping[str, float | None], needed: Mapping[str, float | None]) -> Step:
         entity = self.subject.entity()
         undo = Undo(
-            "quota.change",
+            change_quota.name,
             f"restore the quota of {self.subject.phrase}: {_limits_text(before)}",
             QuotaArguments(entity=entity, limits=dict(before)),
             _risk(before),
         )
         sentence = f"{_limits_text(needed)} for {self.subject.phrase}"
         arguments = QuotaArguments(entity=entity, limits=dict(needed))
-        return Step("quota.change", sentence, arguments, _risk(needed), (self.subject.resource,), undo)
+        return Step(change_quota.name, sentence, arguments, _risk(needed), (self.subject.resource,), undo)
 
 
 def _aims(requests: Iterable[ChangeQuota]) -> dict[str, Any]:
@@ -404,13 +405,11 @@ def _figure(key: str, value: float) -> str:
     return limit_text(key, value) + (f" {limit.each}" if limit is not None else "")
 
 
-def change(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:
+@action("quota.change")
+def change_quota(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """Alter the quota of a ChangeQuota step. `dry`: the broker validates only."""
     subject = subject_from(arguments["entity"])
     error = alter_quota(
         session.cluster, subject.parts, arguments["limits"], subject.phrase, session.deadline, validate_only=dry
     )
     return {subject.resource: error}
-
-
-ACTIONS: Final = {"change": change}

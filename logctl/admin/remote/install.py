@@ -34,7 +34,14 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.remote.executable import LogctlExecutable, digest_of
 from logctl.admin.remote.file_edits import Edits, difference, edit_settings, edit_unit, effective, unit_entries
 from logctl.admin.remote.formatting import Formatting
-from logctl.admin.remote.machines import InstallArguments, RestoreArguments, UninstallArguments
+from logctl.admin.remote.machines import (
+    InstallArguments,
+    RestoreArguments,
+    UninstallArguments,
+    install,
+    restore,
+    uninstall,
+)
 from logctl.admin.remote.node_checks import lost_and_found
 from logctl.admin.remote.node_files import (
     FILES,
@@ -231,7 +238,7 @@ class InstallNodes(NamedTuple):
         if handover:
             sentence += f", and change the owner of the node's files from {handover['from']} to {run_as}"
         undo = _undo(host, previous, handover)
-        return Step("machine.install", sentence, arguments, risk, (Resource(KIND, host.name),), undo)
+        return Step(install.name, sentence, arguments, risk, (Resource(KIND, host.name),), undo)
 
     def _lost_and_found(self, node: PlannedNode) -> Iterator[str]:
         """Warns once, when the directory is formatted. Raises Declined for a node that runs Apache Kafka."""
@@ -325,9 +332,9 @@ def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, A
 def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mapping[str, Any] | None) -> Undo:
     if previous is None:
         sentence = f"stop {host.service} on {host.name}, and uninstall the node, keeping its log directories"
-        return Undo("machine.uninstall", sentence, UninstallArguments(node=host.name), Risk.DISRUPTIVE)
+        return Undo(uninstall.name, sentence, UninstallArguments(node=host.name), Risk.DISRUPTIVE)
     service = "without restarting" if previous["service"] == "active" else "and stop"
     files = f"the files that {host.name} had before the installation"
     sentence = f"restore {files}, {service} {host.service}"
     arguments: RestoreArguments = {"node": host.name, "previous": previous, "handover": handover}
-    return Undo("machine.restore", sentence, arguments, Risk.DISRUPTIVE)
+    return Undo(restore.name, sentence, arguments, Risk.DISRUPTIVE)

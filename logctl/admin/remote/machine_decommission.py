@@ -31,7 +31,15 @@ from logctl.admin.remote.node_settings import controller_listener, inventory_edi
 from logctl.admin.remote.quorum_settings import ROLE_SETTINGS, QuorumSite, edit_step
 from logctl.admin.remote.services import InventoryNodes, RestartServices, inventory_nodes
 from logctl.admin.remote.survey import refuse_other_service
-from logctl.admin.remote.units import OUT_OF_USE, UnitArguments, formatted_directories, left_to_do, unit_of
+from logctl.admin.remote.units import (
+    OUT_OF_USE,
+    UnitArguments,
+    disable_unit,
+    formatted_directories,
+    left_to_do,
+    set_unit_aside,
+    unit_of,
+)
 from logctl.admin.remote.votes import vote_step
 from logctl.common.errors import DeadlineExceeded, Declined, Unreachable
 
@@ -128,8 +136,12 @@ class MachineDecommission(NamedTuple):
         directories = ", ".join(formatted_directories(host, machine)) if machine else "the log directories"
         files = f"{directories} and the settings file" if directories else "the settings file"
         return [
-            Step("unit.disable", f"stop and disable {host.service} on {host.name}", arguments, Risk.DISRUPTIVE, about),
-            Step("unit.set-aside", f"set {files} on {host.name} aside, deleting nothing", arguments, Risk.SAFE, about),
+            Step(
+                disable_unit.name, f"stop and disable {host.service} on {host.name}", arguments, Risk.DISRUPTIVE, about
+            ),
+            Step(
+                set_unit_aside.name, f"set {files} on {host.name} aside, deleting nothing", arguments, Risk.SAFE, about
+            ),
         ]
 
     def _warnings(self, snapshot: Snapshot, state: Mapping[str, Any], is_replaced: bool) -> Iterator[str]:

@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, Final, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory
@@ -258,6 +259,7 @@ def write_history(nodes: RemoteNodes, host: RemoteHost, digests: Sequence[str]) 
     run_script(nodes, host, _WRITE_HISTORY, words, "cannot record the upgrade on the machine")
 
 
+@action("machine.install")
 def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | RunningAction:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
     name = str(arguments["node"])
@@ -420,6 +422,7 @@ def _group_id(nodes: RemoteNodes, host: RemoteHost, user: str) -> str:
     return done.text.strip()
 
 
+@action("machine.restore")
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes:
     """The action that puts back the files that an installation replaced, and stops a service that it started."""
     name = str(arguments["node"])
@@ -447,6 +450,7 @@ def _kept_files(host: RemoteHost, digests: Mapping[str, Any]) -> list[str]:
     return [places.previous, *(word for key in keys for word in (getattr(places, key), digests[key] or ""))]
 
 
+@action("machine.uninstall")
 def uninstall(session: Session, arguments: UninstallArguments, dry: bool) -> Outcomes:
     """The action that stops the service and removes its files; the data stays."""
     name = str(arguments["node"])
@@ -468,9 +472,6 @@ def _outcome(name: str, sentence: str) -> ExplainedOutcomes:
     outcomes = ExplainedOutcomes([Resource("machine", name)])
     outcomes.sentences[Resource("machine", name)] = sentence
     return outcomes
-
-
-ACTIONS: Final = {"install": install, "restore": restore, "uninstall": uninstall}
 
 
 def last_event(events: Generator[RemoteEvent, None, None]) -> RemoteDone:

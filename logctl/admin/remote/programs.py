@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, NotRequired, cast
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -290,7 +291,7 @@ class ReplacePrograms(NamedTuple):
         back = forward.copy()
         back["program"], back["source"] = back.pop("previous"), None
         back_sentence = f"restart the node on {host.name}: {_change_text(wanted, installed, builds)}"
-        undo = Undo("program.replace", back_sentence, back, Risk.DISRUPTIVE)
+        undo = Undo(replace_program.name, back_sentence, back, Risk.DISRUPTIVE)
         running = installed._replace(executable=(machine.running or machine.installed).digest)
         sentence = f"restart {self.nodes.name(host)}: {_change_text(running, wanted, builds)}"
         if self.choice.is_rollback:
@@ -301,7 +302,7 @@ class ReplacePrograms(NamedTuple):
                 )
                 forward["copy_from"] = next(holders)
                 sentence += f", with the executable from {forward['copy_from']}"
-        return Step("program.replace", sentence, forward, Risk.DISRUPTIVE, (Resource(_KIND, host.name),), undo)
+        return Step(replace_program.name, sentence, forward, Risk.DISRUPTIVE, (Resource(_KIND, host.name),), undo)
 
 
 def _change_text(old: NodeProgram, new: NodeProgram, builds: Mapping[str, ExecutableBuild]) -> str:
@@ -383,6 +384,7 @@ class _ReplacedService(RemoteService):
         super().restart(deadline)
 
 
+@action("program.replace")
 def replace_program(session: Session, arguments: ReplaceArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step."""
     wanted, source = NodeProgram.of(arguments["program"]), arguments["source"]
@@ -453,6 +455,3 @@ def _tidy_up(session: Session, nodes: RemoteNodes, host: RemoteHost) -> None:
     except LogctlError as error:
         session.cluster.warn_operator(error.message)
     session.deadline.renew()
-
-
-ACTIONS: Final = {"replace": replace_program}

@@ -10,9 +10,11 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of
 from logctl.admin.contexts.session import Session
@@ -77,7 +79,7 @@ def edit_step(host: RemoteHost, present: Settings, edits: Edits, purpose: str, s
     resource, before = Resource(_KIND, f"{host.name}@{purpose}"), {name: present.get(name) for name in edits}
     arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=dict(edits))
     undo_arguments = SettingsEditArguments(node=host.name, resource=resource.name, edits=before)
-    undo = Undo("node-settings.edit", f"restore {', '.join(edits)} on {host.name}", undo_arguments)
+    undo = Undo(edit_node_settings.name, f"restore {', '.join(edits)} on {host.name}", undo_arguments)
     return Change(resource, before, dict(edits)), Step(undo.action, sentence, arguments, Risk.SAFE, (resource,), undo)
 
 
@@ -157,6 +159,7 @@ def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates
         return observe_each(session, names, observe)
 
 
+@action("node-settings.edit")
 def edit_node_settings(session: Session, arguments: SettingsEditArguments, dry: bool) -> Outcomes:
     """The action that edits lines of a machine's settings file."""
     name, edits, resource = str(arguments["node"]), dict(arguments["edits"]), Resource(_KIND, arguments["resource"])
@@ -177,4 +180,11 @@ def edit_node_settings(session: Session, arguments: SettingsEditArguments, dry: 
     return outcomes
 
 
-ACTIONS: Final = {"edit": edit_node_settings}
+NODE_SETTINGS_KIND: Final = ResourceKind(
+    "node-settings",
+    actions=(edit_node_settings,),
+    observe=observe_settings,
+    shown_by="node diff",
+    needs_broker=False,
+    name_ends_at="@",
+)

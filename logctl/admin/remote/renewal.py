@@ -18,8 +18,10 @@ import os
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, joined_plans
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.session import Session
@@ -175,13 +177,13 @@ class _Renewal(NamedTuple):
         }
         period = "valid until the CA expires" if self.expiry_warnings else f"valid for {self.days} days"
         sentence = f"give {node.host.name} a new TLS key and certificate (hosts: {', '.join(hosts)}; {period})"
-        return Step("certificate.renew", sentence, arguments, Risk.DISRUPTIVE, (node.resource,))
+        return Step(renew.name, sentence, arguments, Risk.DISRUPTIVE, (node.resource,))
 
 
 def _verify_step(node: _RenewedNode) -> Step:
     sentence = f"check that each listener of {node.host.name} presents the new certificate"
     arguments: VerifyArguments = {"node": node.host.name, "resource": node.resource.name}
-    return Step("certificate.verify", sentence, arguments, Risk.SAFE, (node.resource,))
+    return Step(verify.name, sentence, arguments, Risk.SAFE, (node.resource,))
 
 
 def _probe(nodes: RemoteNodes, host: RemoteHost, machine: MachineSurvey | None) -> dict[str, Any]:
@@ -210,6 +212,7 @@ def observe_certificates(session: Session, names: tuple[str, ...]) -> ObservedSt
     return observe_each(session, names, observe)
 
 
+@action("certificate.renew")
 def renew(session: Session, arguments: RenewArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
@@ -224,6 +227,7 @@ def renew(session: Session, arguments: RenewArguments, dry: bool) -> Outcomes:
     return {Resource(_KIND, arguments["resource"]): None}
 
 
+@action("certificate.verify")
 def verify(session: Session, arguments: VerifyArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
@@ -246,4 +250,6 @@ def verify(session: Session, arguments: VerifyArguments, dry: bool) -> Outcomes:
     return {Resource(_KIND, arguments["resource"]): None}
 
 
-ACTIONS: Final = {"renew": renew, "verify": verify}
+CERTIFICATE_KIND: Final = ResourceKind(
+    "certificate", actions=(renew, verify), observe=observe_certificates, needs_broker=False
+)

@@ -10,6 +10,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -195,7 +196,7 @@ class RestartServices(NamedTuple):
         arguments: RestartServiceArguments = {**rolling, "since": since, "command": list(self.command)}
         first = f"run `{shlex.join(self.command)}`{' as root' if host.sudo else ''}, " if self.command else ""
         sentence = f"{first}restart {self.nodes.name(host)}, and wait until its replicas are in sync"
-        return Step("service.restart", sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
+        return Step(restart_service.name, sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
 
 
 def _resource(name: str, since: str) -> Resource:
@@ -217,6 +218,7 @@ def observe_services(session: Session, names: tuple[str, ...]) -> ObservedStates
     return observe_each(session, names, observe)
 
 
+@action("service.restart")
 def restart_service(session: Session, arguments: RestartServiceArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step."""
     return {} if dry else _restarting(session, arguments)
@@ -227,6 +229,3 @@ def _restarting(session: Session, arguments: RestartServiceArguments) -> Running
     with machines_of(session) as nodes:
         service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
         return (yield from rolled(session.cluster, _resource(name, since), service, arguments, session.deadline))
-
-
-ACTIONS: Final = {"restart": restart_service}

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -125,11 +126,12 @@ class StartUnits(NamedTuple):
             changes.append(Change(unit_of(host.name), {}, _RUNNING))
             sentences.append(f"start node {host.node_id} on {host.name} ({host.service})")
         arguments: StartUnitsArguments = {"nodes": [change.resource.name for change in changes]}
-        steps = (Step("unit.start", "; ".join(sentences), arguments, Risk.SAFE),) if changes else ()
+        steps = (Step(start_units.name, "; ".join(sentences), arguments, Risk.SAFE),) if changes else ()
         title = f"start {', '.join(host.name for host in self.hosts)}"
         return Plan(title, tuple(changes), steps, tuple(notes), tuple(warnings), self.cluster_id, self.wants())
 
 
+@action("unit.start")
 def start_units(session: Session, arguments: StartUnitsArguments, dry: bool) -> Outcomes | RunningAction:
     """The action that starts services, and waits until their nodes have joined the cluster."""
     names = list(arguments["nodes"])
@@ -221,6 +223,7 @@ def _leaving_machine(session: Session, arguments: UnitArguments) -> Iterator[tup
             ) from error
 
 
+@action("unit.disable")
 def disable_unit(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
     """The action that stops a drained node, and keeps it from starting at a boot."""
     name, node_id = str(arguments["node"]), int(arguments["node_id"])
@@ -241,6 +244,7 @@ def _refuse_unit_in_use(host: RemoteHost, state: Mapping[str, bool]) -> None:
         )
 
 
+@action("unit.set-aside")
 def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Outcomes:
     """The action that renames the log directories and the settings file of a stopped node; nothing is deleted."""
     name, node_id = str(arguments["node"]), int(arguments["node_id"])
@@ -256,6 +260,3 @@ def set_unit_aside(session: Session, arguments: UnitArguments, dry: bool) -> Out
     data = f"its data is kept in {', '.join(kept)}" if kept else "no log directory with data was found"
     outcomes.sentences[unit_of(name)] = f"stopped and disabled node {node_id} on {name}; {data}"
     return outcomes
-
-
-ACTIONS: Final = {"start": start_units, "disable": disable_unit, "set-aside": set_unit_aside}

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
@@ -35,9 +37,9 @@ class VoteArguments(TypedDict):
 def vote_step(host: RemoteHost, listener: str) -> tuple[Change, Step]:
     resource = Resource(_KIND, host.name)
     arguments = VoteArguments(node=host.name, node_id=int(host.node_id or 0), listeners=[listener])
-    undo = Undo("vote.remove", f"remove node {host.node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
+    undo = Undo(remove_vote.name, f"remove node {host.node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
     sentence = f"add node {host.node_id} on {host.name} to the quorum's voters, at {listener}"
-    step = Step("vote.add", sentence, arguments, Risk.SAFE, (resource,), undo)
+    step = Step(add_vote.name, sentence, arguments, Risk.SAFE, (resource,), undo)
     return Change(resource, {"votes": False}, {"votes": True}), step
 
 
@@ -62,6 +64,7 @@ def observe_votes(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates(states, {})
 
 
+@action("vote.add")
 def add_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     """Replaces the vote of a lost directory too. The node may be doing the same, so refusals are tried again."""
     cluster, deadline = session.cluster, session.deadline
@@ -93,6 +96,7 @@ def _raise_refusal(name: str, outcomes: Mapping[Resource, LogctlError | None]) -
         raise OperationFailed(error.message, hint)
 
 
+@action("vote.remove")
 def remove_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
@@ -100,4 +104,4 @@ def remove_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcom
     return {Resource(_KIND, arguments["node"]): error}
 
 
-ACTIONS: Final = {"add": add_vote, "remove": remove_vote}
+VOTE_KIND: Final = ResourceKind("vote", actions=(add_vote, remove_vote), observe=observe_votes)

@@ -6,8 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Step
-from logctl.admin.changes.resource_kinds import resource_kinds
-from logctl.admin.plugins import RuledAction
+from logctl.admin.plugins import RuledAction, plugins
 from logctl.admin.rules.conditions import magnitude
 from logctl.admin.rules.topic_forecast import TopicTransition, setting_edits
 
@@ -32,7 +31,7 @@ _RULED: Final = (
     RuledAction("group.read", "group", "group"),
     RuledAction("member.remove", "group", "group"),
     RuledAction("user.delete", "user", "name", is_deletion=True),
-    *(ruled for kind in resource_kinds().values() for ruled in kind.ruled_actions),
+    *(ruled for plugin in plugins() for ruled in plugin.ruled_actions),
 )
 _ACTIONS: Final = {ruled.action: ruled for ruled in _RULED}
 PROTECTABLE_KINDS: Final = tuple(dict.fromkeys(ruled.kind for ruled in _RULED))

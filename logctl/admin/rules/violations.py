@@ -8,7 +8,6 @@ from itertools import pairwise
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import load
 from logctl.admin.rules.affected import AffectedResource, affected_by_step, affected_by_transition
 from logctl.admin.rules.rules_file import SiteRules
 from logctl.admin.rules.topic_forecast import TopicForecast
@@ -40,7 +39,7 @@ def broken_rules(rules: SiteRules, plan: Plan, session: Session) -> list[str]:
 
 def _ruled_steps(step: Step, session: Session) -> list[Step]:
     equivalents = resource_kind(step.action.partition(".")[0]).ruled_steps
-    return list(load(equivalents)(step, session)) if equivalents else [step]
+    return list(equivalents(step, session)) if equivalents else [step]
 
 
 def _stages(plan: Plan) -> list[Sequence[Step]]:

@@ -10,10 +10,11 @@ from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics, with_running_moves
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import StateSection, load
+from logctl.admin.plugins import StateSection, declaration
 from logctl.admin.quotas import quotas
 from logctl.admin.quotas.quotas import DEFAULT, Quota, exact
 from logctl.admin.state.files import KINDS, SECTIONS, OwnerScope, RulePattern, noun_of
+from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.hidden import may_match_hidden_topics
 from logctl.admin.topics.service_topics import service_topics
@@ -132,7 +133,7 @@ def _of_service(
         if is_optional and section.service and find_service(session, section.service) is None:
             return {}
         session.deadline.renew()
-        return dict(load(section.export)(session, scope, exported))
+        return dict(declaration(section.module, StateFormat).export(session, scope, exported))
     except LogctlError as error:
         if not is_optional:
             raise

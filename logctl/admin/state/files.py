@@ -35,10 +35,11 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.acls.rules import Rule, pattern_meant, word_from
 from logctl.admin.changes.documents import Value, files_of, read_documents
-from logctl.admin.plugins import load, plugins
+from logctl.admin.plugins import declaration, plugins
 from logctl.admin.quotas.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.state.declared_topic import DeclaredTopic, declared_setting
 from logctl.admin.state.foreign_topics import STRIMZI, TOPICCTL, ForeignTopics, tool_of
+from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.users import users
@@ -50,7 +51,7 @@ from logctl.security.acl import CLUSTER_NAME
 
 SECTIONS: Final = {section.name: section for plugin in plugins() for section in plugin.state_sections}
 """The sections that services declare."""
-KINDS: Final = ("topics", "acls", "quotas", "users", *(name for name, section in SECTIONS.items() if section.export))
+KINDS: Final = ("topics", "acls", "quotas", "users", *(name for name, section in SECTIONS.items() if section.is_list))
 """The sections that are lists, and that a scope can name."""
 _CALLED: Final = {"topics": "topic", "acls": "ACL", "quotas": "quota", "users": "user"}
 _FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", *KINDS, *SECTIONS)))
@@ -296,7 +297,7 @@ def _items(fields: dict[str, Value]) -> Iterator[tuple[str, object, str]]:
     readers: dict[str, Any] = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
     for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
         if kind in fields:
-            read = readers.get(kind) or load(SECTIONS[kind].read)
+            read = readers.get(kind) or declaration(SECTIONS[kind].module, StateFormat).readers[kind]
             for entry in fields[kind].each() if kind in KINDS else [fields[kind]]:
                 yield from ((kind, wanted, entry.where) for wanted in read(entry))
 

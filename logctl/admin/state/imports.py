@@ -8,9 +8,10 @@ from typing import NamedTuple
 from logctl.admin.acls.acls import Grant
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import MoveLimits
-from logctl.admin.plugins import load
+from logctl.admin.plugins import declaration
 from logctl.admin.quotas.quotas import ImportQuotas, list_quotas
 from logctl.admin.state.files import SECTIONS, Declared, load_state, read_acls, read_quotas
+from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.plan import ApplyState, ServiceOperations, empty_kind_plan
 from logctl.admin.state.replication import factor_changes, leftover_throttle_warnings
 from logctl.admin.streams.applications import application_topics
@@ -79,11 +80,12 @@ class ApplyFiles(NamedTuple):
             declared = declared._replace(warnings=(*declared.warnings, *leftover_throttle_warnings(session, declared)))
         state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
         state = state._replace(moves=moves, set_passwords=self.set_passwords)
-        used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
+        used = [section.module for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
             operations = ServiceOperations([], [], empty_kind_plan())
             session.deadline.renew()  # stdin may have taken long
-            for add in map(load, dict.fromkeys(used)):
+            for module in dict.fromkeys(used):
+                add = declaration(module, StateFormat).add_operations
                 add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)
             session.deadline.renew()
             state = state._replace(services=operations)

@@ -10,8 +10,10 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -136,7 +138,7 @@ class RepairSegments(NamedTuple):
         return Plan(
             title,
             (Change(_RESOURCE, None, {BY_STEP: True}),),
-            (Step("repair.upload", sentence, arguments, about=(_RESOURCE,)),),
+            (Step(_upload.name, sentence, arguments, about=(_RESOURCE,)),),
             warnings=(*(f"cannot be repaired: {line}" for line in _shown(left)), *warnings),
             cluster_id=snapshot.cluster_id,
             summary=tuple(_shown([_line(one) for one in self.faulty if one.holders])),
@@ -242,8 +244,9 @@ class _RepairRun:
             backoff.pause(self._deadline)
 
 
+@action("repair.upload")
 def _upload(session: Session, arguments: UploadArguments, dry: bool) -> RunningAction:
     return _RepairRun(session.cluster, arguments, session.deadline).events()
 
 
-ACTIONS: Final = {"upload": _upload}
+REPAIR_KIND: Final = ResourceKind("repair", actions=(_upload,))

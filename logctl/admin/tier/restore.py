@@ -19,7 +19,7 @@ from logctl.admin.restoring.target import (
 )
 from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
-from logctl.admin.tier.restore_run import CopyArguments, check_target, refuse_faults
+from logctl.admin.tier.restore_run import CopyArguments, check_target, refuse_faults, restore
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint
 from logctl.admin.tier.store_access import open_named_store
@@ -177,7 +177,7 @@ class RestoreTopic(NamedTuple):
         return Plan(
             f"restore topic {request.topic}" + (f" as {name}" if name != request.topic else ""),
             (*creation.changes, Change(resource, None, {BY_STEP: True})),
-            (*creation.steps, Step("restore.copy", sentence, arguments, about=about)),
+            (*creation.steps, Step(restore.name, sentence, arguments, about=about)),
             warnings=(*creation.warnings, *self._warnings()),
             cluster_id=snapshot.cluster_id,
             wants=self.wants(),

@@ -6,7 +6,9 @@ import time
 from collections.abc import Generator, Iterator, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.restoring.batches import PlainBatch
@@ -252,9 +254,10 @@ def _behind(batches: Iterator[PlainBatch], count: int) -> Iterator[PlainBatch]:
             yield batch
 
 
+@action("restore.copy")
 def restore(session: Session, arguments: CopyArguments, dry: bool) -> Outcomes | RunningAction:
     run = _RestoreRun(session.cluster, arguments, session.deadline)
     return {} if dry else run.events()
 
 
-ACTIONS: Final = {"copy": restore}
+RESTORE_KIND: Final = ResourceKind("restore", actions=(restore,))

@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.changes.tier_undo import TOTAL_LIMITS
 from logctl.admin.configs.changes import ConfigArguments, change_settings
@@ -70,10 +72,11 @@ def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({STORES.name: {"without": sorted(without), "problems": problems}}, {})
 
 
+@action("tier.configure")
 def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)
     return {tier_of(resource.name): error for resource, error in outcomes.items()}
 
 
-ACTIONS: Final = {"configure": configure}
+TIER_STORES_KIND: Final = ResourceKind("tier-stores", observe=observe_stores)

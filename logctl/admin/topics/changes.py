@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
@@ -137,12 +138,12 @@ class CreateTopic(NamedTuple):
         there = Resource("topic", self.name)
         change = Change(there, None, self._after())
         back = Undo(
-            "topic.delete",
+            delete.name,
             f"delete topic {self.name} with every record written since its creation",
             TopicArguments(name=self.name),
             Risk.DESTRUCTIVE,
         )
-        step = Step("topic.create", self._sentence(), self._arguments(), about=(there,), undo=back)
+        step = Step(create.name, self._sentence(), self._arguments(), about=(there,), undo=back)
         warnings = tuple(self._warnings(snapshot))
         return Plan(
             title,
@@ -230,6 +231,7 @@ class CreateTopic(NamedTuple):
         yield from local_size_warnings(self.name, {**defaults, **self.configs})
 
 
+@action("topic.create")
 def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> Outcomes:
     """Create the topic of a CreateTopic step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
@@ -432,9 +434,10 @@ def _brief(topic: Topic) -> dict[str, Any]:
 def _deletion(topic: Topic) -> Step:
     sentence = f"delete topic {topic.name}, its {counted(len(topic.partitions), 'partition')} and every record in it"
     arguments = DeleteTopicArguments(name=topic.name, id=topic.id_text)
-    return Step("topic.delete", sentence, arguments, Risk.DESTRUCTIVE, (Resource("topic", topic.name),))
+    return Step(delete.name, sentence, arguments, Risk.DESTRUCTIVE, (Resource("topic", topic.name),))
 
 
+@action("topic.delete")
 def delete(session: Session, arguments: DeleteTopicArguments, dry: bool) -> dict[Any, Any]:
     """Delete the topic of a DeleteTopics step. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline

@@ -18,6 +18,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -31,7 +32,6 @@ from logctl.admin.topics.trim_policy import (
     check_policy_change,
     compacted_topics,
     deletion_allowed,
-    restore_policy,
     restoring_step,
 )
 from logctl.admin.wording import counted, listed
@@ -173,7 +173,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
     sentence += "; disk space returns only in whole segments" if about else ""
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
-    return Step("log.trim", sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
+    return Step(trim.name, sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
 
 
 def _share(offset: int, state: Mapping[str, Any]) -> int | None:
@@ -334,6 +334,7 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
+@action("log.trim")
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
     """Delete the records of a Trim step. Kafka has no dry run for the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
@@ -363,6 +364,3 @@ def _delete_under_new_policy(
         backoff.pause(wait)
         outcomes |= delete_records(session.cluster, {place: before[place] for place in refused}, session.deadline)
     return outcomes
-
-
-ACTIONS: Final = {"trim": trim, "restore_policy": restore_policy}

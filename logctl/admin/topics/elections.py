@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import (
     ObservedStates,
@@ -156,7 +157,7 @@ class Elect(NamedTuple):
         )
         arguments: ElectArguments = {"kind": self.kind.name.lower(), "partitions": [list(place) for place in places]}
         risk = Risk.DESTRUCTIVE if unclean else Risk.SAFE
-        return Step("partition.elect", sentence, arguments, risk, tuple(_resource(place) for place in places))
+        return Step(elect.name, sentence, arguments, risk, tuple(_resource(place) for place in places))
 
     def _warnings(self, places: list[TopicPartition]) -> tuple[str, ...]:
         if self.kind is ElectionType.PREFERRED:
@@ -231,6 +232,7 @@ def _state(partition: Partition) -> dict[str, Any]:
     }
 
 
+@action("partition.elect")
 def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, Any]:
     """Elect the leaders of an Elect step. Kafka has no dry run for this request. A partition that no longer needs an
     election counts as done."""
@@ -251,6 +253,3 @@ _HINTS: Final = {
     "PREFERRED_LEADER_NOT_AVAILABLE": _IN_SYNC,
     "ELIGIBLE_LEADERS_NOT_AVAILABLE": "start a broker that has a replica of the partition, and try again",
 }
-
-
-ACTIONS: Final = {"elect": elect}

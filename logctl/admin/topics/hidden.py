@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Collection
 from typing import Final
 
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -65,3 +66,6 @@ def observe_hidden_topics(session: Session, names: tuple[str, ...]) -> ObservedS
     counts = hidden_topic_counts(session.cluster, [int(name) for name in names], session.deadline)
     states: dict[str, State] = {str(broker): {"count": count} for broker, count in counts.items()}
     return ObservedStates(states, {})
+
+
+HIDDEN_TOPICS_KIND: Final = ResourceKind("hidden-topics", observe=observe_hidden_topics)

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.operation import IMPLIED, Step
@@ -66,7 +67,7 @@ def restoring_step(topic: str, compacted: CompactedTopic) -> Step:
     """Return the step that follows the trim of a compacted topic."""
     arguments: PolicyArguments = {"name": topic, "id": compacted.topic_id, "own": dict(compacted.own), IMPLIED: True}
     sentence = f"restore {_POLICY}=compact and the retention of topic {topic}"
-    return Step(_RESTORE, sentence, arguments, about=(Resource("topic", topic),))
+    return Step(restore_policy.name, sentence, arguments, about=(Resource("topic", topic),))
 
 
 def check_policy_change(session: Session, topic: str, own: OwnSettings) -> None:
@@ -92,6 +93,7 @@ def deletion_allowed(session: Session, topic: str, own: OwnSettings) -> Iterator
         _restore(session.until(Deadline(_RESTORE_TIMEOUT_S)), topic, own)
 
 
+@action(_RESTORE)
 def restore_policy(session: Session, arguments: PolicyArguments, dry: bool) -> dict[Any, Any]:
     """Restore the settings that still have their temporary values."""
     topic, outcomes = arguments["name"], ExplainedOutcomes()

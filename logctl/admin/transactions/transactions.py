@@ -16,7 +16,9 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import iso_time
@@ -102,7 +104,7 @@ class AbortHanging(NamedTuple):
             "coordinator_epoch": max(0, before["coordinator_epoch"]),
         }
         producer = f"producer {before['producer_id']}, epoch {before['producer_epoch']}"
-        step = Step("transaction.abort", f"{title} ({producer})", arguments, Risk.DESTRUCTIVE, (self.resource,))
+        step = Step(abort.name, f"{title} ({producer})", arguments, Risk.DESTRUCTIVE, (self.resource,))
         change = Change(self.resource, before, None)
         return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants())
 
@@ -183,6 +185,7 @@ def _see(cluster: Cluster, name: str, state: ProducerState, seen: ObservedStates
     }
 
 
+@action("transaction.abort")
 def abort(session: Session, arguments: AbortArguments, dry: bool) -> dict[Any, Any]:
     """The action of an AbortHanging's step. Nothing checks it but doing it."""
     place = arguments["topic"], arguments["partition"]
@@ -238,7 +241,7 @@ class Terminate(NamedTuple):
             f"writes to {count} {'partition' if count == 1 else 'partitions'}"
         )
         step = Step(
-            "transaction.terminate",
+            terminate.name,
             sentence,
             TerminateArguments(transactional_id=self.transactional_id, timeout_ms=before["timeout_ms"]),
             Risk.DESTRUCTIVE,
@@ -274,6 +277,7 @@ def _identity(transaction: TransactionDescription) -> str:
     return f"epoch {transaction.producer_epoch}, begun at {iso_time(transaction.start_ms)}{committed}"
 
 
+@action("transaction.terminate")
 def terminate(session: Session, arguments: TerminateArguments, dry: bool) -> dict[Any, Any]:
     """The action of a Terminate's step."""
     name = arguments["transactional_id"]
@@ -293,4 +297,4 @@ def _terminate(cluster: Cluster, name: str, timeout_ms: int, deadline: Deadline)
     return None
 
 
-ACTIONS: Final = {"abort": abort, "terminate": terminate}
+OPEN_TRANSACTION_KIND: Final = ResourceKind("open-transaction", observe=observe_open)

@@ -11,8 +11,10 @@ from base64 import b64encode
 from pathlib import Path
 from typing import Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import Action, action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
@@ -94,7 +96,7 @@ class CreateToken(NamedTuple):
         arguments = CreateTokenArguments(
             path=path, owner=owner, renewers=renewers, lifetime_ms=lifetime_ms, mechanism=mechanism
         )
-        step = Step("token.create", title, arguments)
+        step = Step(create.name, title, arguments)
         return Plan(title, changes=(Change(resource, None, {"issued": True}),), steps=(step,), wants=self.wants())
 
 
@@ -127,7 +129,7 @@ class ChangeTokenExpiry(NamedTuple):
         before = {"owner": seen["owner"]}
         after = None if (self.verb, self.period_ms) == ("expire", UNSET_MS) else before
         arguments = ExpiryArguments(verb=self.verb, token_id=self.token_id, period_ms=self.period_ms)
-        step = Step(f"token.{self.verb}", title, arguments, risk)
+        step = Step(EXPIRE.name if self.verb == "expire" else RENEW.name, title, arguments, risk)
         return Plan(title, changes=(Change(resource, before, after),), steps=(step,), wants=self.wants())
 
 
@@ -138,6 +140,7 @@ def _unknown(token_id: str) -> OperationFailed:
     )
 
 
+@action("token.create")
 def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outcomes:
     """Create a delegation token, and write its file. A token whose file cannot be written is expired again."""
     wanted = CreateToken(**arguments)
@@ -182,4 +185,7 @@ def change_expiry(session: Session, arguments: ExpiryArguments, dry: bool) -> Ou
     return {Resource("token", token_id): None}
 
 
-ACTIONS: Final = {"create": create, "renew": change_expiry, "expire": change_expiry}
+RENEW: Final = Action("token.renew", change_expiry)
+EXPIRE: Final = Action("token.expire", change_expiry)
+
+TOKEN_FILE_KIND: Final = ResourceKind("token-file", observe=observe_token_files, shown_by="token list")

@@ -11,8 +11,10 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.acls.access_settings import enabled_mechanisms, read_settings
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.users import MECHANISMS, User, alter_password, list_users
@@ -170,9 +172,11 @@ class CreateUser(NamedTuple):
         credential = self.credential
         mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
         change = Change(resource, None, {"mechanisms": dict.fromkeys(mechanisms, credential.iterations)})
-        undo = Undo("user.delete", f"delete user {self.name}", DeleteUserArguments(name=self.name), Risk.DISRUPTIVE)
+        undo = Undo(delete.name, f"delete user {self.name}", DeleteUserArguments(name=self.name), Risk.DISRUPTIVE)
         sentence = f"create user {self.name} with a password ({_described(mechanisms, credential)})"
-        step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo)
+        step = Step(
+            set_password.name, sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo
+        )
         warnings = _not_enabled(mechanisms, snapshot)
         if self.name == NODE_USER:
             warnings += (f"{NODE_USER} is reserved for logctl's nodes, which refuse SCRAM logins with this name",)
@@ -226,7 +230,7 @@ class AlterUser(NamedTuple):
         if fresh:
             arguments = DeleteUserArguments(name=self.name, mechanisms=mechanisms)
             undo = Undo(
-                "user.delete", f"delete the {mechanisms[0]} password of user {self.name}", arguments, Risk.DISRUPTIVE
+                delete.name, f"delete the {mechanisms[0]} password of user {self.name}", arguments, Risk.DISRUPTIVE
             )
         elif kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
             warnings += (f"the old password for {kept} stays valid; omit --mechanism to replace all passwords",)
@@ -234,7 +238,7 @@ class AlterUser(NamedTuple):
             warnings += ("clients that use the old password fail when they next connect",)
         article, risk = ("a", Risk.SAFE) if fresh else ("a new", Risk.DISRUPTIVE)
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
-        step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
+        step = Step(set_password.name, sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
         wants = SnapshotRequest(resources=(resource,))
         return Plan(
             f"alter user {self.name}",
@@ -283,7 +287,7 @@ class DeleteUser(NamedTuple):
         what = f"delete user {self.name}" if whole else f"delete the {', '.join(going)} password of user {self.name}"
         arguments = DeleteUserArguments(name=self.name, mechanisms=going)
         sentence = f"{what}; the password cannot be restored"
-        step = Step("user.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
+        step = Step(delete.name, sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         change = Change(resource, before, after)
         return Plan(
             what,
@@ -325,6 +329,7 @@ def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ..
 # -- the actions of the steps ------------------------------------------------------------------------------------------
 
 
+@action("user.set")
 def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:
     """Salt, hash and set a password by AlterUserScramCredentials; Kafka has no dry run for this request."""
     need(session.cluster, "AlterUserScramCredentials", session.deadline)
@@ -338,6 +343,7 @@ def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> O
     return {Resource("user", name): error}
 
 
+@action("user.delete")
 def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outcomes:
     """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka has no dry run for this request."""
     cluster, deadline = session.cluster, session.deadline
@@ -387,4 +393,4 @@ def _nobody_to_ask(purpose: str) -> str:
     raise UsageError(f"cannot prompt for {purpose} while the change is being applied", PLACES)
 
 
-ACTIONS: Final = {"set": set_password, "delete": delete}
+LOGIN_SETTINGS_KIND: Final = ResourceKind("login-settings", observe=observe_login_settings)

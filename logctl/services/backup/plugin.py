@@ -1,6 +1,6 @@
 """What backups add to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, RuledAction, ServiceCommand
+from logctl.admin.plugins import Plugin, RuledAction, ServiceCommand
 
 PLUGIN = Plugin(
     commands=(
@@ -12,28 +12,12 @@ PLUGIN = Plugin(
             verbs_without_broker=("list", "verify", "prune"),
         ),
     ),
-    resources=(
-        ResourceKind(
-            "backup-point", ".backup.admin.create", shown_by="backup list", previews_states=False, changes_cluster=False
-        ),
-        ResourceKind(
-            "backup-topic",
-            ".backup.admin.restore_run",
-            check_new_plan=".backup.admin.deletions:with_restores",
-            ruled_steps=".backup.admin.restore_run:ruled_steps",
-        ),
-        ResourceKind(
-            "backup-store",
-            ".backup.admin.prune",
-            "observe_stores",
-            shown_by="backup list",
-            needs_broker=False,
-            changes_cluster=False,
-            previews_states=False,
-            ruled_actions=(RuledAction("backup-store.prune", "topic", "last_copies", is_deletion=True),),
-        ),
-    ),
-    plan_saving=".backup.admin.deletions:with_saving",
-    save_first=".backup.admin.deletions:save_first",
-    saved_hint=".backup.admin.deletions:saved_hint",
+    resources={
+        "backup-point": ".backup.admin.create",
+        "backup-topic": ".backup.admin.kinds",
+        "backup-store": ".backup.admin.prune",
+    },
+    kinds_outside_cluster=("backup-point", "backup-store"),
+    ruled_actions=(RuledAction("backup-store.prune", "topic", "last_copies", is_deletion=True),),
+    deletion_backup=".backup.admin.deletions",
 )

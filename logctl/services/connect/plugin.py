@@ -2,7 +2,6 @@
 
 from logctl.admin.plugins import (
     Plugin,
-    ResourceKind,
     RuledAction,
     ServiceCheck,
     ServiceCommand,
@@ -25,7 +24,6 @@ CONNECT = ServiceKind(
     identity_name="group",
     identity_option=("-c", "group.id={}"),
 )
-_STATE = ".connect.admin.state_files"
 
 PLUGIN = Plugin(
     commands=(
@@ -52,44 +50,26 @@ PLUGIN = Plugin(
         ),
     },
     address=CONNECT,
-    resources=(
-        ResourceKind(
-            "connector",
-            ".connect.admin.actions",
-            ".connect.admin.observers:observe_connectors",
-            service="connect",
-            consequences=(".connect.admin.consequences:of_connectors",),
-            previews_states=False,
-            applies_despite_failure=True,  # the worker may store a change, and a task then fail because of it
-            ruled_actions=(
-                RuledAction("connector.delete", "connector", "name", is_deletion=True),
-                RuledAction("connector.reset_offsets", "connector", "name", is_deletion=True),
-                RuledAction("connector.set_offsets", "connector", "name"),
-                RuledAction("connector.update", "connector", "name"),
-                RuledAction("connector.pause", "connector", "name"),
-                RuledAction("connector.stop", "connector", "name"),
-            ),
-        ),
-        ResourceKind("connector-names", observe=".connect.admin.observers:observe_names", service="connect"),
-        ResourceKind("connector-plugin", observe=".connect.admin.observers:observe_plugins", service="connect"),
-        ResourceKind("connector-offsets", observe=".connect.admin.offsets:observe_offsets", service="connect"),
-        ResourceKind("connector-logger", observe=".connect.admin.loggers:observe_loggers", service="connect"),
+    resources={
+        "connector": ".connect.admin.kinds",
+        "connector-logger": ".connect.admin.loggers",
+        "connector-names": ".connect.admin.observers",
+        "connector-plugin": ".connect.admin.observers",
+        "connector-offsets": ".connect.admin.offsets",
+    },
+    ruled_actions=(
+        RuledAction("connector.delete", "connector", "name", is_deletion=True),
+        RuledAction("connector.reset_offsets", "connector", "name", is_deletion=True),
+        RuledAction("connector.set_offsets", "connector", "name"),
+        RuledAction("connector.update", "connector", "name"),
+        RuledAction("connector.pause", "connector", "name"),
+        RuledAction("connector.stop", "connector", "name"),
     ),
-    state_sections=(
-        StateSection(
-            "connectors",
-            "connector",
-            f"{_STATE}:read_connector",
-            f"{_STATE}:add_operations",
-            f"{_STATE}:export_connectors",
-            CONNECT,
-        ),
-    ),
+    state_sections=(StateSection("connectors", "connector", ".connect.admin.state_files", service=CONNECT),),
     check=ServiceCheck(
         "connect",
         "Connect cluster",
-        ".connect.admin.health:connector_findings",
-        ".connect.admin.health:connector_causes",
+        ".connect.admin.health",
         cause_kinds=("connector-failed",),
         incident_titles=("{Subject} is recovering", "{Subject} had failed"),
         target_arguments=("connector", "connectors"),

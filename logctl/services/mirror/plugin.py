@@ -1,13 +1,6 @@
 """What the mirror adds to the suite."""
 
-from functools import partial
-
-from logctl.admin.plugins import Plugin, ResourceKind, RuledAction, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
-
-_STATES = ".mirror.admin.states"
-_EFFECTS = ".mirror.admin.retention_effects"
-_part = partial(ResourceKind, previews_states=False, name_ends_at="/")
-"""A kind whose resources are named 'MIRROR/...'."""
+from logctl.admin.plugins import Plugin, RuledAction, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
 
 PLUGIN = Plugin(
     commands=(
@@ -35,43 +28,24 @@ PLUGIN = Plugin(
             "mirror_groups", (), "Mirrored groups, with their source and target offsets.", {"": "mirrors"}
         ),
     },
-    resources=(
-        ResourceKind(
-            "mirror",
-            ".mirror.admin.actions",
-            f"{_STATES}:observe_mirrors",
-            "mirror list",
-            consequences=(
-                f"{_EFFECTS}:of_accepted_settings",
-                f"{_EFFECTS}:of_released_retention",
-                f"{_EFFECTS}:of_deleted_mirror",
-            ),
-            previews_states=False,
-            names_plan=True,
-            ruled_actions=(RuledAction("mirror.move_groups", "group", "groups"),),
-        ),
-        _part(
-            "mirror-failover",
-            observe=f"{_STATES}:observe_failovers",
-            shown_by="mirror list",
-            names_plan=True,
-            consequences=(".mirror.admin.client_effects:of_failover", ".mirror.admin.streams_applications:of_failover"),
-        ),
-        _part("mirror-group", observe=f"{_STATES}:observe_groups", shown_by="mirror groups"),
-        _part("mirror-setting", observe=".mirror.admin.setting_decisions:observe_settings", shown_by="mirror status"),
-        _part("mirror-left", observe=f"{_STATES}:observe_left", shown_by="mirror account"),
-        _part("mirror-stop", observe=f"{_STATES}:observe_stops", shown_by="mirror status"),
-    ),
+    resources={
+        "mirror": ".mirror.admin.kinds",
+        "mirror-failover": ".mirror.admin.kinds",
+        "mirror-setting": ".mirror.admin.setting_decisions",
+        "mirror-group": ".mirror.admin.states",
+        "mirror-left": ".mirror.admin.states",
+        "mirror-stop": ".mirror.admin.states",
+    },
+    ruled_actions=(RuledAction("mirror.move_groups", "group", "groups"),),
     check=ServiceCheck(
         "mirror",
         "mirror service",
-        ".mirror.admin.health:mirror_findings",
-        ".mirror.admin.health:mirror_causes",
+        ".mirror.admin.health",
         cause_kinds=("mirror-stopped", "mirror-behind"),
     ),
-    consequences=dict.fromkeys(("log", "definition"), ".mirror.admin.trimmed_copies:of_trimmed_copies"),
-    filter_backlogs=".mirror.admin.health:without_mirrored_groups",
-    group_prefix=".mirror.model.names:GROUP_PREFIX",
+    consequences=dict.fromkeys(("log", "definition"), ".mirror.admin.trimmed_copies"),
+    backlog_filter=".mirror.admin.health",
+    group_prefix="logctl-mirror.",
     topics=(
         StateTopic(
             role="mirror",

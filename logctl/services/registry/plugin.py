@@ -1,10 +1,7 @@
 """What the schema registry adds to the suite."""
 
-from functools import partial
-
 from logctl.admin.plugins import (
     Plugin,
-    ResourceKind,
     RuledAction,
     ServiceCheck,
     ServiceCommand,
@@ -40,8 +37,6 @@ REGISTRY = ServiceKind(
     identity_option=("--topic", "{}"),
 )
 _STATE = ".registry.admin.state_files"
-_CONSEQUENCES = ".registry.admin.consequences"
-_kind = partial(ResourceKind, service=REGISTRY.name)
 
 PLUGIN = Plugin(
     commands=(
@@ -61,47 +56,28 @@ PLUGIN = Plugin(
         ),
     },
     address=REGISTRY,
-    resources=(
-        _kind(
-            "subject",
-            ".registry.admin.delete",
-            ".registry.admin.subjects:observe_subjects",
-            shown_by="schema list",
-            consequences=(f"{_CONSEQUENCES}:of_deleted_versions",),
-            ruled_actions=(
-                RuledAction("subject.delete", "subject", "subject", is_deletion=True),
-                RuledAction("schema.unregister", "subject", "subject", is_deletion=True),
-                RuledAction("schema-import.revert", "subject", "added", is_deletion=True),
-                RuledAction("registry.compatibility", "subject", "subject"),
-                RuledAction("registry.mode", "subject", "subject"),
-            ),
-        ),
-        _kind("subject-settings", observe=".registry.admin.settings:observe_settings", shown_by="schema settings"),
-        _kind(
-            "registry-settings", observe=".registry.admin.settings:observe_global_settings", shown_by="schema settings"
-        ),
-        _kind("schema-verdict", observe=".registry.admin.register:observe_verdicts"),
-        _kind("schema-usage", observe=".registry.admin.delete:observe_usage"),
-        _kind("schema-import", ".registry.admin.import_run", "observe_imports"),
-        _kind("schema", ".registry.admin.register"),
-        _kind(
-            "registry",
-            ".registry.admin.settings",
-            consequences=(f"{_CONSEQUENCES}:of_settings", f"{_CONSEQUENCES}:of_overridden_settings"),
-        ),
+    resources={
+        "schema-usage": ".registry.admin.delete",
+        "schema-import": ".registry.admin.import_run",
+        "subject": ".registry.admin.kinds",
+        "registry": ".registry.admin.kinds",
+        "schema-verdict": ".registry.admin.register",
+        "schema": ".registry.admin.register",
+        "subject-settings": ".registry.admin.settings",
+        "registry-settings": ".registry.admin.settings",
+    },
+    ruled_actions=(
+        RuledAction("subject.delete", "subject", "subject", is_deletion=True),
+        RuledAction("schema.unregister", "subject", "subject", is_deletion=True),
+        RuledAction("schema-import.revert", "subject", "added", is_deletion=True),
+        RuledAction("registry.compatibility", "subject", "subject"),
+        RuledAction("registry.mode", "subject", "subject"),
     ),
     state_sections=(
-        StateSection("registry", "the registry's", f"{_STATE}:read_registry", f"{_STATE}:add_operations"),
-        StateSection(
-            "schemas",
-            "subject",
-            f"{_STATE}:read_subject",
-            f"{_STATE}:add_operations",
-            f"{_STATE}:export_schemas",
-            REGISTRY,
-        ),
+        StateSection("registry", "the registry's", _STATE, is_list=False),
+        StateSection("schemas", "subject", _STATE, service=REGISTRY),
     ),
-    check=ServiceCheck("registry", "schema registry", ".registry.admin.health:registry_findings"),
+    check=ServiceCheck("registry", "schema registry", ".registry.admin.health"),
     topics=(
         StateTopic(
             role="schemas",

@@ -3,7 +3,6 @@
 from logctl.admin.plugins import (
     Plugin,
     QueryField,
-    ResourceKind,
     RuledAction,
     ServiceCheck,
     ServiceCommand,
@@ -45,32 +44,23 @@ PLUGIN = Plugin(
         "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     },
     address=FLINK,
-    resources=(
-        ResourceKind("stream", observe=".sql.admin.definitions.plans:observe_streams", shown_by="sql 'SHOW STREAMS'"),
-        ResourceKind("table", observe=".sql.admin.definitions.plans:observe_tables", shown_by="sql 'SHOW TABLES'"),
-        ResourceKind(
-            "query",
-            observe=".sql.admin.definitions.plans:observe_queries",
-            shown_by="sql query list",
-            implies=("acl",),  # the ACLs of the SQL service follow the query
-        ),
-        ResourceKind("flink-job", observe=".sql.admin.definitions.plans:observe_jobs", shown_by="sql query list"),
-        ResourceKind(
-            "definition",
-            ".sql.admin.definitions.actions",
-            ruled_actions=(RuledAction("definition.delete_results", "topic", "emptied_topic", is_deletion=True),),
-        ),
-        ResourceKind("rows", ".sql.admin.insert_values"),
-    ),
+    resources={
+        "definition": ".sql.admin.definitions.actions",
+        "stream": ".sql.admin.definitions.plans",
+        "table": ".sql.admin.definitions.plans",
+        "query": ".sql.admin.definitions.plans",
+        "flink-job": ".sql.admin.definitions.plans",
+        "rows": ".sql.admin.insert_values",
+    },
+    ruled_actions=(RuledAction("definition.delete_results", "topic", "emptied_topic", is_deletion=True),),
     check=ServiceCheck(
         "sql",
         "SQL service",
-        ".sql.admin.health:query_findings",
-        ".sql.admin.health:query_causes",
+        ".sql.admin.health",
         cause_kinds=("query-stopped", "query-incomplete"),
     ),
-    amend_group_cause=".sql.admin.health:amend_group_cause",
-    group_prefix=".sql.model.status:GROUP_PREFIX",
+    group_advice=".sql.admin.health",
+    group_prefix="logctl-sql-",
     topics=(
         StateTopic(
             role="sql definitions",
@@ -98,9 +88,9 @@ PLUGIN = Plugin(
         QueryField(
             "sql",
             "A SQL SELECT over topics. The step's condition reads the result as `rows`.",
-            ".sql.admin.playbook_check:read_query",
+            ".sql.admin.playbook_check",
         ),
     ),
-    grant_warnings=".sql.admin.service_rights:grant_warnings",
+    grant_check=".sql.admin.service_rights",
     metrics=".sql.admin.metrics",
 )

@@ -2,32 +2,38 @@
 
 from __future__ import annotations
 
-from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import UsageError
+from logctl.tui.forms.acl_form import AclForm
 from logctl.tui.forms.form import FormModel, HandMadeForm
 from logctl.tui.forms.generic_form import GenericForm
+from logctl.tui.forms.move_forms import MoveForm, NodeForm, RebalanceForm, TopicMoveForm
+from logctl.tui.forms.quota_form import QuotaForm
+from logctl.tui.forms.reset_form import ResetForm
+from logctl.tui.forms.setting_form import SettingForm
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, FormTask, PlaybookTask
+from logctl.tui.forms.topic_edit_form import EditTopicForm
+from logctl.tui.forms.topic_forms import CompactForm, CreateTopicForm
 
 if TYPE_CHECKING:
     from logctl.admin.changes.registry import RegisteredChange
     from logctl.admin.playbooks.model import Playbook
     from logctl.tui.app import DashboardApp
 
-HAND_MADE: Final = {
-    "group reset": "reset_form:ResetForm",
-    "topic create": "topic_forms:CreateTopicForm",
-    "topic alter": "topic_edit_form:EditTopicForm",
-    "compact trigger": "topic_forms:CompactForm",
-    "reassign move": "move_forms:MoveForm",
-    "reassign execute": "move_forms:TopicMoveForm move_forms:RebalanceForm",
-    **dict.fromkeys(("node drain", "node decommission", "node restart"), "move_forms:NodeForm"),
-    "config set": "setting_form:SettingForm",
-    "quota set": "quota_form:QuotaForm",
-    **dict.fromkeys(("acl grant", "acl preset consumer", "acl preset producer"), "acl_form:AclForm"),
+HAND_MADE: Final[dict[str, tuple[type[HandMadeForm], ...]]] = {
+    "group reset": (ResetForm,),
+    "topic create": (CreateTopicForm,),
+    "topic alter": (EditTopicForm,),
+    "compact trigger": (CompactForm,),
+    "reassign move": (MoveForm,),
+    "reassign execute": (TopicMoveForm, RebalanceForm),
+    **dict.fromkeys(("node drain", "node decommission", "node restart"), (NodeForm,)),
+    "config set": (SettingForm,),
+    "quota set": (QuotaForm,),
+    **dict.fromkeys(("acl grant", "acl preset consumer", "acl preset producer"), (AclForm,)),
 }
-"""The name of a change -> module and class of its form, or of its forms in the order in which they are tried."""
+"""The name of a change -> its forms, in the order in which they are tried."""
 
 
 def open_form(app: DashboardApp, change: RegisteredChange, arguments: Arguments) -> None:
@@ -56,9 +62,7 @@ def _open(app: DashboardApp, task: FormTask, form: FormModel) -> None:
 
 def form_of(change: RegisteredChange, arguments: Arguments) -> FormModel:
     """The hand-made form where there is one and it can show all the arguments, and else the generic form."""
-    for candidate in HAND_MADE.get(change.name, "").split():
-        module, _, name = candidate.partition(":")
-        form_class: type[HandMadeForm] = getattr(import_module(f"{__package__}.{module}"), name)
+    for form_class in HAND_MADE.get(change.name, ()):
         try:
             form = form_class(change.name, arguments)
             if _keeps(form.request(form.initial), change, arguments):

@@ -17,13 +17,7 @@ from logctl.admin.plugins import Plugin, ServiceCheck, ServiceCommand, ViewEntry
 PLUGIN = Plugin(
     commands=(ServiceCommand("beacon", "List beacons.", "Records and services", catalogue=".beacon.catalogue"),),
     views={"beacons": ViewEntry("beacons", (), "The beacon of each broker.")},
-    check=ServiceCheck(
-        "beacon",
-        "beacon service",
-        ".beacon.health:beacon_findings",
-        ".beacon.health:beacon_causes",
-        cause_kinds=("beacon-dark",),
-    ),
+    check=ServiceCheck("beacon", "beacon service", ".beacon.health", cause_kinds=("beacon-dark",)),
 )
 """
 CATALOGUE = '''
@@ -45,6 +39,7 @@ def list_(session):
     return LISTED.view([{"name": f"beacon@{broker.address}"} for broker in brokers])
 '''
 HEALTH = """
+from logctl.admin.health.causes.hooks import HealthReader
 from logctl.admin.health.causes.model import cause, read_remedy
 from logctl.admin.health.findings import HealthFinding, FindingSeverity
 
@@ -55,6 +50,8 @@ def beacon_causes(unexplained):
     for finding in unexplained.take_check("beacon"):
         remedy = read_remedy("list the beacons", ["beacon", "list"])
         yield cause("beacon-dark", "warning", finding.subject, "No beacon", finding.sentence, remedies=[remedy])
+
+HEALTH_READER = HealthReader(beacon_findings, beacon_causes)
 """
 VIEW = """
 from logctl.tui.read_view import ReadView

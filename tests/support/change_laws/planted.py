@@ -8,11 +8,11 @@ from logctl.admin.changes.state_check import Remaining
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.quotas import quotas
 
-_change_quota = quotas.ACTIONS["change"]
+_change_quota = quotas.change_quota.function
 
 
 def dry_run_sets_the_quota(monkeypatch):
-    monkeypatch.setitem(quotas.ACTIONS, "change", lambda session, step, dry: _change_quota(session, step, False))
+    monkeypatch.setattr(quotas.change_quota, "function", lambda session, step, dry: _change_quota(session, step, False))
 
 
 def refusal_comes_after_the_first_step(monkeypatch):
@@ -23,7 +23,7 @@ def another_limit_is_removed(monkeypatch):
     def change(session, step, dry):
         return _change_quota(session, step | {"limits": {"consumer_byte_rate": None} | step["limits"]}, dry)
 
-    monkeypatch.setitem(quotas.ACTIONS, "change", change)
+    monkeypatch.setattr(quotas.change_quota, "function", change)
 
 
 def undo_finds_nothing_to_do(monkeypatch):

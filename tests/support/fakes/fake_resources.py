@@ -11,11 +11,11 @@ from typing import Any
 
 import pytest
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.resource_kinds import resource_kinds
+from logctl.admin.changes.resource_kinds import ResourceKind, kind_modules
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import ResourceKind
 from logctl.common.errors import LogctlError
 
 painted: dict[str, State] = {}
@@ -28,13 +28,14 @@ def wall(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
     painted.clear()
     faults.clear()
     painted.update({name: {"colour": "white"} for name in names})
-    monkeypatch.setitem(resource_kinds(), "toy", ResourceKind("toy", __name__, "look"))
+    monkeypatch.setitem(kind_modules(), "toy", __name__)
 
 
 def look(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({name: painted.get(name) for name in names}, {})
 
 
+@action("toy.paint")
 def paint(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     name = arguments["name"]
     fault = faults.get(name)
@@ -47,7 +48,7 @@ def paint(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any
     return {Resource("toy", name): None}
 
 
-ACTIONS = {"paint": paint}
+TOY_KIND = ResourceKind("toy", actions=(paint,), observe=look)
 
 
 def painting(*names: str, risk: Risk = Risk.SAFE, gates: tuple[str, ...] = (), colour: Any = "red") -> Plan:

@@ -85,7 +85,7 @@ class Configs(Scene):
     def prepare(self) -> None:
         for quota in quotas.list_quotas(self.cluster, self.deadline):
             removal = {"entity": quota.subject.entity(), "limits": dict.fromkeys(quota.limits)}
-            quotas.change(session_of(self.cluster, self.deadline), removal, False)
+            quotas.change_quota(session_of(self.cluster, self.deadline), removal, False)
         self.script("kafka-topics --create --topic @a --config segment.ms=99999")
         self.script("kafka-configs --alter --user @a --add-config producer_byte_rate=99999")
         self.script("kafka-configs --alter --user @a --add-config SCRAM-SHA-256=[password=ab]")
@@ -112,7 +112,7 @@ class Placement(Scene):
     def _wait_for_brokers(self) -> None:
         """Metadata is applied in order, so a broker that has a new quota has every earlier change."""
         limits = {"producer_byte_rate": next(_MARKERS)}
-        quotas.change(
+        quotas.change_quota(
             session_of(self.cluster, self.deadline),
             {"entity": [{"type": "user", "name": "m"}], "limits": limits},
             False,

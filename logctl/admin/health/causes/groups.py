@@ -17,6 +17,7 @@ from logctl.admin.health.causes.emergency_limits import restoring_remedies
 from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.causes.expiry import expiry_threats
 from logctl.admin.health.causes.group_setup import setup_causes
+from logctl.admin.health.causes.hooks import GroupAdvice
 from logctl.admin.health.causes.merging import with_groups_merged
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.causes.settings import duration_setting
@@ -51,8 +52,8 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         if not (standing or losing):
             standing = _stopped(evidence, backlog) or _slow(backlog) or _suspected(evidence, backlog)
         for found in filter(None, (standing, losing, _redelivering(backlog), _unsubscribed(whole))):
-            for amend in hooks(lambda plugin: plugin.amend_group_cause):
-                amend(found, backlog.group)
+            for advice in hooks(lambda plugin: plugin.group_advice, GroupAdvice):
+                advice.amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
     for causes in by_kind.values():
         notes = []

@@ -14,6 +14,7 @@ from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
 from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
+from logctl.admin.health.causes.hooks import BacklogFilter
 from logctl.admin.health.causes.model import Cause
 from logctl.admin.health.causes.mutes import read_mutes
 from logctl.admin.health.causes.producer_quota import QuotaReader
@@ -138,8 +139,8 @@ class CauseMonitor:
             if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
                 self._unread[_GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
             backlogs = groups.backlogs
-            for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
-                backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)
+            for backlog_filter in hooks(lambda plugin: plugin.backlog_filter, BacklogFilter):
+                backlogs = backlog_filter.select(cluster, view.topics, backlogs, deadline)
             self._groups, self._has_groups = groups._replace(backlogs=backlogs), True
             topics = {entry.topic for backlog in backlogs for entry, _ in backlog.partitions}
             self._retention = self._reader.retention(cluster, topics, deadline)

@@ -16,13 +16,14 @@ from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown
 from logctl.admin.contexts.services import find_service, service_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Unexplained
+from logctl.admin.health.causes.hooks import HealthReader
 from logctl.admin.health.causes.model import Cause, Level, cause, read_remedy
 from logctl.admin.health.checks import CHECKS
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, HealthThresholds, not_permitted
 from logctl.admin.health.monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.cluster_view import ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
-from logctl.admin.plugins import ServiceCheck, ServiceKind, load, plugins
+from logctl.admin.plugins import ServiceCheck, ServiceKind, declaration, plugins
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
@@ -30,12 +31,7 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageErro
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
 
-_TIER: Final = ServiceCheck(
-    "tier",
-    "remote storage",
-    "logctl.admin.health.causes.tier:tier_findings",
-    "logctl.admin.health.causes.tier:tier_causes",
-)
+_TIER: Final = ServiceCheck("tier", "remote storage", "logctl.admin.health.causes.tier")
 SERVICE_CHECKS: Final = {check.name: check for check in (*(plugin.check for plugin in plugins()), _TIER) if check}
 _PATIENCE_S: Final = 5.0
 _LEAST_S: Final = 2.0
@@ -98,8 +94,7 @@ def _findings(
     local = _local_findings(session.cluster, check)
 
     def read() -> list[HealthFinding] | None:
-        findings: list[HealthFinding] | None = load(check.findings)(session, view, is_named=is_named)
-        return findings
+        return declaration(check.module, HealthReader).findings(session, view, is_named=is_named)
 
     try:
         findings = _http_findings(session, KINDS[check.name], read) if check.name in KINDS else read()
@@ -179,8 +174,9 @@ def _local_finding(service: LocalService) -> HealthFinding:
 def service_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """Yield the causes that the checks work out themselves, then a cause for each other finding of a service. Pure."""
     for check in SERVICE_CHECKS.values():
-        if check.causes and any(finding.check == check.name for finding in unexplained.findings):
-            yield from load(check.causes)(unexplained)
+        has_findings = any(finding.check == check.name for finding in unexplained.findings)
+        if has_findings and (causes := declaration(check.module, HealthReader).causes):
+            yield from causes(unexplained)
     for finding in unexplained.take(_is_of_service):
         yield _service_cause(finding, SERVICE_CHECKS[finding.check])
 

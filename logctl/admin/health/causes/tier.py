@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Unexplained, finding_text, severity_of
+from logctl.admin.health.causes.hooks import HealthReader
 from logctl.admin.health.causes.model import (
     Cause,
     Kind,
@@ -294,3 +295,6 @@ def _remedies(event: _TierEvent, found: Sequence[HealthFinding]) -> list[Remedy]
 def status_remedy(topic: str | None) -> Remedy:
     words = ["--partitions", *positional(topic)] if topic else []
     return read_remedy("show the state of tiered storage", ["tier", "status", *words])
+
+
+HEALTH_READER: Final = HealthReader(tier_findings, tier_causes)

@@ -10,9 +10,11 @@ from collections.abc import Generator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, Outcomes, Remains, RunningAction, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -75,7 +77,7 @@ class CreateRequest(NamedTuple):
             raise no_match(findings)
         arguments = CreateArguments(store=location, topics=list(self.topics), full=self.full, schemas=self.schemas)
         sentence = f"save {'all' if self.full else 'the new'} records of {counted(len(chosen), 'topic')}"
-        step = Step("backup-point.create", f"{sentence}: {listed(chosen, 10)}" if chosen else sentence, arguments)
+        step = Step(create.name, f"{sentence}: {listed(chosen, 10)}" if chosen else sentence, arguments)
         changes, warnings = (Change(_RESOURCE, None, {BY_STEP: True}),), tuple(entry.sentence for entry in findings)
         return ReadyPlan(Plan(f"add a backup point to {url}", changes, (step,), warnings=warnings))
 
@@ -244,8 +246,11 @@ def _events(session: Session, arguments: CreateArguments) -> RunningAction:
     return explained(_RESOURCE, sentence, seen)
 
 
+@action("backup-point.create")
 def create(session: Session, arguments: CreateArguments, dry: bool) -> Outcomes | RunningAction:
     return {} if dry else _events(session, arguments)
 
 
-ACTIONS: Final = {"create": create}
+BACKUP_POINT_KIND: Final = ResourceKind(
+    "backup-point", actions=(create,), shown_by="backup list", previews_states=False
+)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Final, TypedDict
 
 from logctl.admin.changes.events import Event
-from logctl.admin.changes.operation import SAVE_FIRST, Plan, Step, Undo
+from logctl.admin.changes.operation import SAVE_FIRST, DeletionBackup, Plan, Step, Undo
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -146,3 +146,6 @@ def with_restores(plan: Plan, session: Session) -> Plan:
         changes |= {change.resource: change for change in restore.changes}
         warnings += restore.warnings
     return plan._replace(steps=tuple(steps), changes=tuple(changes.values()), warnings=tuple(warnings))
+
+
+DELETION_BACKUP: Final = DeletionBackup(with_saving, save_first, saved_hint)

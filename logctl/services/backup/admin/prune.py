@@ -6,8 +6,10 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, ReadyPlan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -67,7 +69,7 @@ class PruneRequest(NamedTuple):
         return ReadyPlan(
             plan._replace(
                 changes=(Change(_RESOURCE, None, {BY_STEP: True}),),
-                steps=(Step("backup-store.prune", sentence, arguments, Risk.DESTRUCTIVE),),
+                steps=(Step(prune.name, sentence, arguments, Risk.DESTRUCTIVE),),
                 warnings=tuple(_loss_warnings(points, removed, lost)),
             )
         )
@@ -126,6 +128,7 @@ def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({}, {})
 
 
+@action("backup-store.prune")
 def prune(session: Session, arguments: PruneArguments, dry: bool) -> Outcomes:
     store, removed = open_backups(arguments["store"]), set(arguments["points"])
     if dry:
@@ -144,4 +147,11 @@ def prune(session: Session, arguments: PruneArguments, dry: bool) -> Outcomes:
     return explained(_RESOURCE, sentence, {"removed_points": len(removed), "removed_bytes": size_bytes})
 
 
-ACTIONS: Final = {"prune": prune}
+BACKUP_STORE_KIND: Final = ResourceKind(
+    "backup-store",
+    actions=(prune,),
+    observe=observe_stores,
+    shown_by="backup list",
+    needs_broker=False,
+    previews_states=False,
+)

@@ -13,14 +13,15 @@ from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final, NoReturn, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.consequence import warning
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, Remains, RunningAction
 from logctl.admin.changes.operation import Step
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.changes.state_check import agrees
-from logctl.admin.configs.changes import alter_settings, config_arguments
+from logctl.admin.configs.changes import alter_settings, change_settings, config_arguments
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.operations import SetOffsetsArguments
+from logctl.admin.groups.changes import SetOffsetsArguments, set_offsets
 from logctl.admin.restoring.target import (
     KEPT_SETTINGS,
     TargetRecords,
@@ -300,6 +301,7 @@ def _events(session: Session, arguments: RestoreArguments) -> RunningAction:
     return outcomes
 
 
+@action(RESTORE)
 def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes | RunningAction:
     return {} if dry else _events(session, arguments)
 
@@ -309,12 +311,9 @@ def ruled_steps(step: Step, session: Session) -> Iterator[Step]:
     if (topic := step.arguments.get("topic")) is None:
         return  # an undo in the preview of a rollback, which is planned and checked when it is reached
     existing = existing_topic(session, topic["name"])
-    yield Step("topic.create", step.sentence, topic)
+    yield Step(create.name, step.sentence, topic)
     if existing and is_unfinished(existing) and not RestoreNote(existing).fields:
         final = {**dict.fromkeys(step.arguments["interim_configs"]), **topic["configs"]}
-        yield Step("config.change", step.sentence, config_arguments(Entity("topic", existing.name), final))
+        yield Step(change_settings.name, step.sentence, config_arguments(Entity("topic", existing.name), final))
     for name, group in existing_groups(session, step.arguments["groups"]).items():
-        yield Step("group.set_offsets", step.sentence, SetOffsetsArguments(group=name, type=group.kind, offsets=[]))
-
-
-ACTIONS: Final = {"restore": restore}
+        yield Step(set_offsets.name, step.sentence, SetOffsetsArguments(group=name, type=group.kind, offsets=[]))

@@ -7,7 +7,8 @@ from contextlib import suppress
 from functools import partial, update_wrapper
 from typing import Any, Final, TypeVar
 
-from logctl.admin.changes.events import Action, ExplainedOutcomes, Outcomes
+from logctl.admin.changes.action import Action, AnyAction
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
@@ -158,7 +159,7 @@ def _check(api: ConnectApi, verb: str, arguments: Any) -> None:
         check_settings(api, f"connector.{verb}", arguments)
 
 
-def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Result]) -> Action:
+def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Result]) -> AnyAction:
     def act(session: Session, arguments: _Arguments, dry: bool) -> Outcomes:
         resource, api = Resource(kind, arguments["name"]), ConnectApi(session)
         outcomes = ExplainedOutcomes([resource])
@@ -173,16 +174,16 @@ def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Re
         session.deadline.renew()
         return outcomes
 
-    return update_wrapper(act, perform)
+    return Action(f"connector.{verb}", update_wrapper(act, perform))
 
 
-ACTIONS: Final = {
-    "create": _action("create", CONNECTOR, _create),
-    "update": _action("update", CONNECTOR, _update),
-    "delete": _action("delete", CONNECTOR, _delete),
-    "restart": _action("restart", CONNECTOR, _restart),
-    **{verb: _action(verb, CONNECTOR, partial(_set_state, state)) for state, verb in VERBS.items()},
-    "set_offsets": _action("set_offsets", offsets.KIND, offsets.store_offsets),
-    "reset_offsets": _action("reset_offsets", offsets.KIND, offsets.delete_offsets),
-    "log_level": _action("log_level", loggers.KIND, loggers.store_level),
-}
+ACTIONS: Final[tuple[AnyAction, ...]] = (
+    _action("create", CONNECTOR, _create),
+    _action("update", CONNECTOR, _update),
+    _action("delete", CONNECTOR, _delete),
+    _action("restart", CONNECTOR, _restart),
+    *(_action(verb, CONNECTOR, partial(_set_state, state)) for state, verb in VERBS.items()),
+    _action("set_offsets", offsets.KIND, offsets.store_offsets),
+    _action("reset_offsets", offsets.KIND, offsets.delete_offsets),
+    _action("log_level", loggers.KIND, loggers.store_level),
+)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Unexplained
+from logctl.admin.health.causes.hooks import HealthReader
 from logctl.admin.health.causes.model import Cause, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.cluster_view import ClusterView
@@ -124,3 +125,6 @@ def _many_connectors(failed: Sequence[HealthFinding]) -> Cause:
             read_remedy("list the connectors", ["connector", "list"]),
         ],
     )
+
+
+HEALTH_READER: Final = HealthReader(connector_findings, connector_causes)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff
@@ -92,3 +93,6 @@ def store_level(api: ConnectApi, arguments: LevelArguments) -> tuple[str, State]
         backoff.pause(api.deadline)
     message = f"the Connect worker did not report level {level} for logger {name} {api.deadline.limit}"
     raise DeadlineExceeded(message, "check the log levels with `logctl connector loggers`")
+
+
+CONNECTOR_LOGGER_KIND: Final = ResourceKind("connector-logger", observe=observe_loggers, service="connect")

@@ -1,7 +1,10 @@
 """The alert rules and Grafana panels of Kafka Connect. Each worker reports the states of its whole group."""
 
+from typing import Final
+
 from logctl.services.exporter.admin.alerts import MEDIUM, AlertRule
 from logctl.services.exporter.admin.panels import GrafanaPanel
+from logctl.services.exporter.admin.prometheus import ServiceMetrics
 
 _TASKS = "kafka_connect_connector_task_status{@service}"
 _FAILED = (
@@ -23,3 +26,6 @@ PANELS = (
         {"{{connector}} {{status}}": f"count by (connector, status) (max by (connector, task, status) ({_TASKS}))"},
     ),
 )
+
+
+SERVICE_METRICS: Final = ServiceMetrics(ALERTS, PANELS)

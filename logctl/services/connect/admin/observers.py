@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
 from logctl.services.connect.admin.plugins import definitions_of, password_names
@@ -65,3 +66,7 @@ def existing_in(snapshot: Snapshot, name: str) -> Connector:
     if connector is None:
         raise unknown_connector(name)
     return connector
+
+
+CONNECTOR_NAMES_KIND: Final = ResourceKind("connector-names", observe=observe_names, service="connect")
+CONNECTOR_PLUGIN_KIND: Final = ResourceKind("connector-plugin", observe=observe_plugins, service="connect")

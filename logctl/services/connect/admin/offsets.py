@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -231,3 +232,6 @@ def _send(api: ConnectApi, name: str, offsets: Offsets | None) -> OperationFaile
     except OperationFailed as refusal:
         return refusal
     return None
+
+
+CONNECTOR_OFFSETS_KIND: Final = ResourceKind("connector-offsets", observe=observe_offsets, service="connect")

@@ -8,12 +8,13 @@ connectors:
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.documents import Value
 from logctl.admin.contexts.session import Session
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
+from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.plan import ServiceOperations, undeclared_names
 from logctl.admin.wording import listed
 from logctl.security.secrets import HIDDEN
@@ -89,3 +90,6 @@ def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -
             )
         documents.append({"name": name, "state": connector.target_state, "config": with_nulls(config, connector.nulls)})
     return {"connectors": documents}
+
+
+STATE_FORMAT: Final = StateFormat({"connectors": read_connector}, add_operations, export_connectors)

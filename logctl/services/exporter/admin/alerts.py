@@ -235,7 +235,7 @@ _ALERTS: Final = (
 
 def alert_rules() -> list[AlertRule]:
     """Return the rules of nodes and of the exporter, then those that services declare."""
-    return [*_ALERTS, *(rule for module in service_metrics() for rule in module.ALERTS)]
+    return [*_ALERTS, *(rule for service in service_metrics() for rule in service.alerts)]
 
 
 def expanded(query: str, interval_s: int) -> str:

@@ -221,5 +221,5 @@ _ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
 
 def panel_rows() -> dict[str, Sequence[GrafanaPanel]]:
     """Return the panels by the title of their row, with those that services declare."""
-    declared = [panel for module in service_metrics() for panel in module.PANELS]
+    declared = [panel for service in service_metrics() for panel in service.panels]
     return {**_ROWS, _SERVICES: (*_ROWS[_SERVICES], *declared)}

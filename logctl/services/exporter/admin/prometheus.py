@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 import yaml
 
-from logctl.admin.plugins import load, plugins
+from logctl.admin.plugins import declaration, plugins
 from logctl.common.metrics_listener import METRICS_USER
+
+if TYPE_CHECKING:
+    from logctl.services.exporter.admin.alerts import AlertRule
+    from logctl.services.exporter.admin.panels import GrafanaPanel
 
 RULES_FILE: Final = "alerts.yml"
 TARGETS_FOLDER: Final = "targets"
@@ -120,6 +124,13 @@ def yaml_text(document: object) -> str:
     return header + yaml.safe_dump(document, sort_keys=False, width=1000)
 
 
-def service_metrics() -> list[Any]:
-    """Return the modules with the alert rules and panels of services, in alphabetical order."""
-    return [load(name) for name in sorted(plugin.metrics for plugin in plugins()) if name]
+class ServiceMetrics(NamedTuple):
+    """The alert rules and dashboard panels of a service."""
+
+    alerts: tuple[AlertRule, ...]
+    panels: tuple[GrafanaPanel, ...]
+
+
+def service_metrics() -> list[ServiceMetrics]:
+    """Return the alert rules and panels of services, in alphabetical order."""
+    return [declaration(name, ServiceMetrics) for name in sorted(plugin.metrics for plugin in plugins()) if name]

@@ -7,6 +7,7 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction, explained
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
@@ -20,15 +21,12 @@ from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.services.mirror.admin.account import mirror_account
 from logctl.services.mirror.admin.account_report import left_out_sentence
 from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused
-from logctl.services.mirror.admin.delete import delete_mirror
 from logctl.services.mirror.admin.failover import MoveGroupsArguments, StopArguments, refuse_groups, source_for_failover
 from logctl.services.mirror.admin.finding import FoundMirror, read_mirror
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
 from logctl.services.mirror.admin.held_back import held_back_digest, held_back_plans
-from logctl.services.mirror.admin.left_behind import record_decision, settle_account
+from logctl.services.mirror.admin.left_behind import settle_account
 from logctl.services.mirror.admin.partition_progress import running_statuses
-from logctl.services.mirror.admin.resume import accept_stops
-from logctl.services.mirror.admin.setting_decisions import decide_settings
 from logctl.services.mirror.admin.states import (
     FailoverStage,
     MirrorArguments,
@@ -47,7 +45,8 @@ _PROPAGATION_S: Final = 10.0
 _REPEAT: Final = "repeat `logctl mirror failover`"
 
 
-def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | RunningAction:
+@action("mirror.stop")
+def stop_mirror(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | RunningAction:
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
     return {} if dry else _stopping(session, arguments, quiet_s)
@@ -144,7 +143,8 @@ def _stopped_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMir
     return mirror
 
 
-def _move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) -> Outcomes:
+@action("mirror.move_groups")
+def move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) -> Outcomes:
     """Groups that an earlier run has recorded are left alone: their consumers may have started on the target."""
     cluster, deadline = session.cluster, session.deadline
     name, planned, is_source_lost = arguments["mirror"], list(arguments["groups"]), arguments["source_lost"]
@@ -220,7 +220,8 @@ def _report(
     return f"{sentence}: {loss.sentence()}", state | loss._asdict()
 
 
-def _complete(session: Session, arguments: MirrorArguments, dry: bool) -> Outcomes:
+@action("mirror.complete")
+def complete_mirror(session: Session, arguments: MirrorArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     name = arguments["mirror"]
     if dry:
@@ -239,14 +240,3 @@ def _complete(session: Session, arguments: MirrorArguments, dry: bool) -> Outcom
     left_out = left_out_sentence(mirror_account(session, read_mirror(cluster, name, deadline), None))
     sentence = f"mirror {name} has failed over: start the clients on the target cluster"
     return explained(failover_resource(name), "; ".join(filter(None, (sentence, left_out))))
-
-
-ACTIONS: Final = {
-    "stop": _stop,
-    "move_groups": _move_groups,
-    "complete": _complete,
-    "leave": record_decision,
-    "resume": accept_stops,
-    "decide": decide_settings,
-    "delete": delete_mirror,
-}

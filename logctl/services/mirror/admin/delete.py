@@ -7,6 +7,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Literal, NamedTuple, NotRequired
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
@@ -57,7 +58,7 @@ class DeleteMirror(NamedTuple):
         resource = mirror_resource(name)
         sentence = f"delete the configuration, the copy progress and the offset translations of mirror {name}"
         arguments = DeleteMirrorArguments(mirror=name, apply=self.apply or "retention")
-        step = Step("mirror.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
+        step = Step(delete_mirror.name, sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         # An interrupted deletion leaves the control topic, which is deleted last.
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
         warnings = (_consequence(cluster, name, session.deadline),)
@@ -113,6 +114,7 @@ def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
         )
 
 
+@action("mirror.delete")
 def delete_mirror(session: Session, arguments: MirrorArguments, dry: bool) -> Outcomes:
     name = arguments["mirror"]
     check_mirror_name(name)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Backlog, Unexplained, extent_of, severity_of
+from logctl.admin.health.causes.hooks import BacklogFilter, HealthReader
 from logctl.admin.health.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.health.causes.retention import read_retention
 from logctl.admin.health.causes.services import START_MS, starting_finding
@@ -297,3 +298,7 @@ def _remedies(name: str, findings: Sequence[HealthFinding]) -> list[Remedy]:
         label = "accept record loss, resume mirroring"
         remedies.append(change_remedy(label, "mirror resume", topics=topics, mirror=name))
     return remedies
+
+
+HEALTH_READER: Final = HealthReader(mirror_findings, mirror_causes)
+BACKLOG_FILTER: Final = BacklogFilter(without_mirrored_groups)

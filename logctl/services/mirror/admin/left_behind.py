@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
@@ -207,11 +208,12 @@ def decision_plan(name: str, left: Collection[ItemKey]) -> Plan:
     labels = leave_labels(left)
     resources = tuple(left_resource(name, label) for label in labels)
     sentence = f"record the decision to leave {listed(labels, 10)} on the source cluster"
-    step = Step("mirror.leave", sentence, LeaveArguments(mirror=name, left=labels), about=resources)
+    step = Step(record_decision.name, sentence, LeaveArguments(mirror=name, left=labels), about=resources)
     changes = tuple(Change(resource, None, {}) for resource in resources)
     return Plan("", changes, (step,) if labels else (), wants=SnapshotRequest(resources=resources))
 
 
+@action("mirror.leave")
 def record_decision(session: Session, arguments: LeaveArguments, dry: bool) -> Outcomes:
     """The action of `decision_plan`."""
     name, left = arguments["mirror"], parse_leave(arguments["left"])

@@ -1,7 +1,10 @@
 """The alert rules and Grafana panels of mirrors."""
 
+from typing import Final
+
 from logctl.services.exporter.admin.alerts import LONG, MEDIUM, AlertRule
 from logctl.services.exporter.admin.panels import GrafanaPanel
+from logctl.services.exporter.admin.prometheus import ServiceMetrics
 
 ALERTS = (
     AlertRule(
@@ -27,3 +30,6 @@ PANELS = (
         "timeseries", "Mirror lag", "s", {"{{mirror}}": "max by (mirror) (logctl_mirror_lag_seconds{@service})"}
     ),
 )
+
+
+SERVICE_METRICS: Final = ServiceMetrics(ALERTS, PANELS)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
@@ -185,7 +186,7 @@ def _stops_plan(
             *_new_settings(mirror.control, stops),
         ],
     }
-    step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
+    step = Step(accept_stops.name, title, arguments, Risk.DESTRUCTIVE, resources)
     return Plan(title, changes, (step,), wants=SnapshotRequest(resources=resources))
 
 
@@ -240,6 +241,7 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     return lines
 
 
+@action("mirror.resume")
 def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     name = arguments["mirror"]

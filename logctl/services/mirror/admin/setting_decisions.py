@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
@@ -75,7 +77,7 @@ class SettingChoice(NamedTuple):
         resources = tuple(change.resource for change in changes)
         arguments = DecideArguments(mirror=mirror.name, decisions=decisions, diff=list(map(_line, decisions)))
         risk = Risk.SAFE if all(decision["keeps"] for decision in decisions) else Risk.DESTRUCTIVE
-        step = Step("mirror.decide", title, arguments, risk, resources)
+        step = Step(decide_settings.name, title, arguments, risk, resources)
         return Plan(title, tuple(changes), (step,), tuple(notes), wants=SnapshotRequest(resources=resources))
 
 
@@ -104,6 +106,7 @@ def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates
     return ObservedStates(states, {})
 
 
+@action("mirror.decide")
 def decide_settings(session: Session, arguments: DecideArguments, dry: bool) -> Outcomes:
     """Store the decisions, and wait until a running mirror has applied them."""
     cluster, deadline, name, decisions = session.cluster, session.deadline, arguments["mirror"], arguments["decisions"]
@@ -153,3 +156,8 @@ def _is_applied(decision: SettingDecision, stored: Mapping[str, StoredTopic], pr
         return False
     values = {**present.values, **stored[decision["topic"]].held_back}
     return same_value(values.get(decision["name"], ""), decision["source"])
+
+
+MIRROR_SETTING_KIND: Final = ResourceKind(
+    "mirror-setting", observe=observe_settings, shown_by="mirror status", previews_states=False, name_ends_at="/"
+)

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from enum import IntEnum
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import merged
@@ -160,3 +161,14 @@ def observe_stops(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 def _controls(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> list[MirrorControl]:
     return [read_control(cluster, mirror, deadline) for mirror in sorted({name.partition("/")[0] for name in names})]
+
+
+MIRROR_GROUP_KIND: Final = ResourceKind(
+    "mirror-group", observe=observe_groups, shown_by="mirror groups", previews_states=False, name_ends_at="/"
+)
+MIRROR_LEFT_KIND: Final = ResourceKind(
+    "mirror-left", observe=observe_left, shown_by="mirror account", previews_states=False, name_ends_at="/"
+)
+MIRROR_STOP_KIND: Final = ResourceKind(
+    "mirror-stop", observe=observe_stops, shown_by="mirror status", previews_states=False, name_ends_at="/"
+)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.resource_kinds import AddedConsequences
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.common.errors import AccessDenied, OperationFailed
@@ -29,3 +31,6 @@ def of_trimmed_copies(plan: Plan, session: Session) -> Iterator[Consequence]:
                 subject = f"topic {copies[0]} is a copy" if len(copies) == 1 else f"topics {listed(copies)} are copies"
                 message = f"{subject} of mirror {name}, which does not copy deleted records again"
                 yield warning("mirror-copy-trimmed", message, mirror=name, topics=copies)
+
+
+ADDED_CONSEQUENCES: Final = AddedConsequences(of_trimmed_copies)

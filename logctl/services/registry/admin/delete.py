@@ -7,8 +7,10 @@ from collections.abc import Collection, Iterable, Mapping
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
@@ -143,18 +145,18 @@ class DeleteSchemas(NamedTuple):
             left = [version for version in stored if version not in versions]
             named += f" together with its subject-level {own_text}" if own_text and not left else ""
             sentence = f"permanently delete {named}; records written with these schemas may become unreadable"
-            step = Step("subject.delete", sentence, deleting, Risk.DESTRUCTIVE, (resource,))
+            step = Step(delete_subject.name, sentence, deleting, Risk.DESTRUCTIVE, (resource,))
             return Change(resource, {"stored": stored}, {"stored": left, BY_STEP: True}), step
         before = {"stored": stored, "versions": dict.fromkeys(map(str, versions), LIVE)}
         after = {"stored": stored, "versions": dict.fromkeys(map(str, versions), DELETED), BY_STEP: True}
         level, mode = is_last and settings.get(COMPATIBILITY), settings.get(MODE)
         restoring: RestoreVersionsArguments = {**arguments, COMPATIBILITY: level, MODE: mode, OTHER_CONFIG: other}
-        undo = Undo("subject.restore", f"restore {named}", restoring)
+        undo = Undo(restore_subject.name, f"restore {named}", restoring)
         kept = f"; its subject-level {own_text} will apply to new versions" if own_text and is_last else ""
-        step = Step("subject.delete", f"soft-delete {named}{kept}", deleting, Risk.DISRUPTIVE, (resource,), undo)
+        step = Step(delete_subject.name, f"soft-delete {named}{kept}", deleting, Risk.DISRUPTIVE, (resource,), undo)
         if lacks_modes(snapshot):
             sentence = f"soft-delete {named}; this schema registry has no modes, so there is no undo"
-            step = Step("subject.delete", sentence, deleting, Risk.DISRUPTIVE, (resource,))
+            step = Step(delete_subject.name, sentence, deleting, Risk.DISRUPTIVE, (resource,))
         return Change(resource, before, after), step
 
 
@@ -248,7 +250,8 @@ def _ids(arguments: VersionsArguments) -> dict[int, int]:
     return {int(version): schema_id for version, schema_id in arguments["ids"].items()}
 
 
-def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes:
+@action("subject.delete")
+def delete_subject(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes:
     subject, ids = str(arguments["subject"]), _ids(arguments)
     whole, permanent = bool(arguments["whole"]), bool(arguments["permanent"])
     if dry:
@@ -274,7 +277,8 @@ def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes
     return verified(registry, subject, outcome)
 
 
-def _restore(session: Session, arguments: RestoreVersionsArguments, dry: bool) -> Outcomes:
+@action("subject.restore")
+def restore_subject(session: Session, arguments: RestoreVersionsArguments, dry: bool) -> Outcomes:
     subject, ids, level = str(arguments["subject"]), _ids(arguments), arguments[COMPATIBILITY]
     registry = registry_of(session)
     own_mode = registry.mode(subject)
@@ -302,4 +306,4 @@ def _versions_text(versions: Collection[int]) -> str:
     return f"version{'s' * (len(versions) > 1)} {listed(versions, 10)}"
 
 
-ACTIONS: Final = {"delete": _delete, "restore": _restore}
+SCHEMA_USAGE_KIND: Final = ResourceKind("schema-usage", observe=observe_usage, service="registry")

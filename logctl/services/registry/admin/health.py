@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.health.causes.hooks import HealthReader
 from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.cluster_view import ClusterView
@@ -29,3 +30,6 @@ def registry_findings(session: Session, view: ClusterView, *, is_named: bool) ->
         HealthFinding(REGISTRY.name, FindingSeverity.WARNING, REGISTRY.title, sentence, hint, code=code)
         for sentence, hint, code in problems
     ]
+
+
+HEALTH_READER: Final = HealthReader(registry_findings)

@@ -12,7 +12,9 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, Final
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, Outcomes, Progressed, RunningAction, explained
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -198,14 +200,18 @@ class _Import:
         return {Resource(SUBJECT, subject): None, self._resource: partial}
 
 
+@action("schema-import.run")
 def _run(session: Session, arguments: ImportArguments, dry: bool) -> Outcomes | RunningAction:
     work, digest = _Import(registry_of(session), arguments), str(arguments["digest"])
     return {} if dry else work.run(digest)
 
 
+@action("schema-import.revert")
 def _revert(session: Session, arguments: RevertArguments, dry: bool) -> Outcomes | RunningAction:
     work = _Import(registry_of(session), arguments)
     return {} if dry else work.revert()
 
 
-ACTIONS: Final = {"run": _run, "revert": _revert}
+SCHEMA_IMPORT_KIND: Final = ResourceKind(
+    "schema-import", actions=(_run, _revert), observe=observe_imports, service="registry"
+)

@@ -6,8 +6,10 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple, TypedDict, TypeVar
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
@@ -115,11 +117,11 @@ class RegisterSchema(NamedTuple):
         arguments: SchemaArguments = {"subject": self.subject, "schema": schema, "normalize": self.normalize}
         back = f"soft-delete version {version} of subject {self.subject}"
         return Step(
-            "schema.register",
+            _register.name,
             f"register {self.origin} as version {version} of subject {self.subject}",
             RegisterArguments({**arguments, "follows": latest, "diff": verdict["diff"]}),
             about=(Resource(SUBJECT, self.subject),),
-            undo=Undo("schema.unregister", back, arguments, Risk.DISRUPTIVE),
+            undo=Undo(_unregister.name, back, arguments, Risk.DISRUPTIVE),
         )
 
 
@@ -194,6 +196,7 @@ def verified(registry: SchemaRegistryClient, subject: str, sentence: str) -> Out
     return explained(Resource(SUBJECT, subject), sentence, subject_state(registry, subject))
 
 
+@action("schema.register")
 def _register(session: Session, arguments: RegisterArguments, dry: bool) -> Outcomes:
     subject, normalize, follows = str(arguments["subject"]), bool(arguments["normalize"]), arguments["follows"]
     source = SchemaSource.from_body(arguments["schema"])
@@ -213,6 +216,7 @@ def _register(session: Session, arguments: RegisterArguments, dry: bool) -> Outc
     return verified(registry, subject, f"registered version {entry.version} of subject {subject}, id {entry.id}")
 
 
+@action("schema.unregister")
 def _unregister(session: Session, arguments: SchemaArguments, dry: bool) -> Outcomes:
     subject, source = str(arguments["subject"]), SchemaSource.from_body(arguments["schema"])
     if dry:
@@ -233,4 +237,5 @@ def _unregister(session: Session, arguments: SchemaArguments, dry: bool) -> Outc
     return verified(registry, subject, f"soft-deleted version {found.version} of subject {subject}")
 
 
-ACTIONS: Final = {"register": _register, "unregister": _unregister}
+SCHEMA_VERDICT_KIND: Final = ResourceKind("schema-verdict", observe=observe_verdicts, service="registry")
+SCHEMA_KIND: Final = ResourceKind("schema", actions=(_register, _unregister), service="registry")

@@ -6,8 +6,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
@@ -211,7 +213,8 @@ def _outcome(subject: str | None, setting: str, value: str | None, when: str) ->
     return f"{_owner(subject)} {when} {state}"
 
 
-def _set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
+@action("registry.compatibility")
+def set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, level = arguments["subject"], arguments["value"]
     if not dry:
         registry = registry_of(session)
@@ -220,7 +223,8 @@ def _set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outc
     return _done(subject, COMPATIBILITY, level)
 
 
-def _set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
+@action("registry.mode")
+def set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
     registry = registry_of(session)
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
@@ -237,4 +241,9 @@ def _done(subject: str | None, setting: str, value: str | None) -> Outcomes:
     return explained(settings_resource(subject), _outcome(subject, setting, value, "now"))
 
 
-ACTIONS: Final = {COMPATIBILITY: _set_level, MODE: _set_mode}
+SUBJECT_SETTINGS_KIND: Final = ResourceKind(
+    "subject-settings", observe=observe_settings, shown_by="schema settings", service="registry"
+)
+REGISTRY_SETTINGS_KIND: Final = ResourceKind(
+    "registry-settings", observe=observe_global_settings, shown_by="schema settings", service="registry"
+)

@@ -21,6 +21,7 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
+from logctl.admin.state.hooks import StateFormat
 from logctl.admin.state.plan import ServiceOperations, undeclared_names
 from logctl.admin.wording import listed
 from logctl.common.errors import UsageError
@@ -210,3 +211,6 @@ def _subject_document(
         **({"references": references} if references else {}),
         "schema": entry.source.text,
     }
+
+
+STATE_FORMAT: Final = StateFormat({"registry": read_registry, "schemas": read_subject}, add_operations, export_schemas)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.health.causes.evidence import Unexplained
+from logctl.admin.health.causes.hooks import GroupAdvice, HealthReader
 from logctl.admin.health.causes.model import Cause, cause, read_remedy
 from logctl.admin.health.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.listings.units import duration_text
@@ -203,3 +204,7 @@ def amend_group_cause(group_cause: Cause, group: str) -> None:
         group_cause["hint"] = (
             f"group {group} holds the offsets of continuous query {query_id}; changing them breaks the query"
         )
+
+
+HEALTH_READER: Final = HealthReader(query_findings, query_causes)
+GROUP_ADVICE: Final = GroupAdvice(amend_group_cause)

@@ -13,8 +13,10 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 import duckdb
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.records.key_placement import placement_warning
@@ -74,7 +76,7 @@ class InsertRows(NamedTuple):
             Plan(
                 f"insert into {label(relation)}",
                 (Change(resource, relation_state(relation), {BY_STEP: True}),),
-                (Step("rows.insert", sentence, arguments, about=(resource,)),),
+                (Step(_insert.name, sentence, arguments, about=(resource,)),),
                 warnings=tuple(warnings),
                 wants=SnapshotRequest(resources=(resource,)),
             )
@@ -95,6 +97,7 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
         yield database
 
 
+@action("rows.insert")
 def _insert(session: Session, arguments: InsertArguments, dry: bool) -> Outcomes:
     relation, statement = relation_from(arguments["relation"]), parse_statement(arguments["statement"])
     if not isinstance(statement, InsertValues):
@@ -120,4 +123,4 @@ def _insert(session: Session, arguments: InsertArguments, dry: bool) -> Outcomes
     return explained(resource, f"wrote {counted(len(records), 'row')} to {label(relation)}", {"rows": len(records)})
 
 
-ACTIONS: Final = {"insert": _insert}
+ROWS_KIND: Final = ResourceKind("rows", actions=(_insert,))

@@ -1,7 +1,10 @@
 """The alert rules and Grafana panels of continuous queries."""
 
+from typing import Final
+
 from logctl.services.exporter.admin.alerts import MEDIUM, AlertRule
 from logctl.services.exporter.admin.panels import GrafanaPanel
+from logctl.services.exporter.admin.prometheus import ServiceMetrics
 
 ALERTS = (
     AlertRule(
@@ -20,3 +23,6 @@ PANELS = (
         },
     ),
 )
+
+
+SERVICE_METRICS: Final = ServiceMetrics(ALERTS, PANELS)

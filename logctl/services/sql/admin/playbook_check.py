@@ -11,6 +11,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression, Template, shown
+from logctl.admin.playbooks.model import QueryReader
 from logctl.common.errors import Cancelled, DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.model.ksql.script import is_adhoc, lexemes, split_statements
 
@@ -131,3 +132,6 @@ def _for_expressions(value: Any) -> Any:
             return int(value)
         return float(value) if Decimal(repr(float(value))) == value else str(value)
     return str(value) if isinstance(value, int) and value not in _INTEGERS else value
+
+
+QUERY_READER: Final = QueryReader(read_query)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Final
 
+from logctl.admin.acls.acls import GrantCheck
 from logctl.admin.acls.rules import Filter, Rule
 from logctl.admin.wording import listed
 from logctl.services.sql.model.status import CHANGELOG_PREFIX
@@ -85,3 +86,6 @@ def grant_warnings(granted: Collection[Rule], present: Collection[Rule]) -> list
     if any((rule.principal, rule.resource_type) == (SERVICE_PRINCIPAL, "topic") for rule in granted):
         warnings += open_definitions_warnings([*present, *granted], None)
     return warnings
+
+
+GRANT_CHECK: Final = GrantCheck(grant_warnings)

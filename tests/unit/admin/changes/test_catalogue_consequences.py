@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.changes.registry import RegisteredChange, changes
-from logctl.admin.changes.resource_kinds import resource_kind, resource_kinds
-from logctl.admin.plugins import load
+from logctl.admin.changes.resource_kinds import Assessor, resource_kind
 
 THROTTLE = "it changes only the speed of moves; a rate that would stop them is a warning of the plan"
 BOTH_CLUSTERS = "its losses are read from both clusters while it is planned, and are in the plan's steps and warnings"
@@ -34,9 +33,9 @@ WITHOUT_CONSEQUENCES = {
 }
 
 
-def assessors_of(change: RegisteredChange) -> set[str]:
+def assessors_of(change: RegisteredChange) -> set[Assessor]:
     kinds = {action.partition(".")[0] for action in change.actions.split()}
-    return {name for kind in kinds for name in resource_kind(kind).consequences}
+    return {assess for kind in kinds for assess in resource_kind(kind).consequences}
 
 
 def test_every_change_has_consequences_or_a_reason() -> None:
@@ -44,7 +43,3 @@ def test_every_change_has_consequences_or_a_reason() -> None:
         change.name for change in changes() if not (assessors_of(change) or change.name in WITHOUT_CONSEQUENCES)
     ] == []
     assert WITHOUT_CONSEQUENCES.keys() <= {change.name for change in changes()}
-
-
-def test_every_declared_assessor_exists() -> None:
-    assert all(callable(load(name)) for kind in resource_kinds().values() for name in kind.consequences)

@@ -16,7 +16,7 @@ from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.moves.owned_throttles import ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import held, observe_moves, observe_replicas
 from logctl.admin.moves.throttles import RATES, REPLICAS
-from logctl.admin.moves.wave_run import move
+from logctl.admin.moves.wave_run import move_replicas
 from logctl.client.connection.client import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -106,7 +106,7 @@ Outcome = dict[Resource, LogctlError | None]
 
 
 def begun(cluster: Cluster, deadline: Deadline) -> Generator[Any, None, Any]:
-    found = move(session_of(cluster, deadline), {"partitions": [["a", 0, [2]]]}, False)
+    found = move_replicas(session_of(cluster, deadline), {"partitions": [["a", 0, [2]]]}, False)
     assert isinstance(found, Generator)
     return found
 

@@ -228,11 +228,14 @@ def test_a_low_rate_is_never_taken_for_automatic():
     assert [is_automatic(rate) for rate in (1, 1025, 2 << 20, (2 << 20) + 1)] == [False, False, False, True]
 
 
-@pytest.mark.parametrize(("module", "action"), [(cancel, "cancel"), (wave_run, "move"), (log_dir_moves, "move")])
+@pytest.mark.parametrize(
+    ("module", "action"),
+    [(cancel, cancel.cancel), (wave_run, wave_run.move_replicas), (log_dir_moves, log_dir_moves.move_to_log_dirs)],
+)
 def test_a_rehearsal_sends_nothing(monkeypatch, module, action):
     fix_results(monkeypatch, module, need=None)
     session = offline_session()
-    assert module.ACTIONS[action](session, {"partitions": [], "replicas": [], "broker": 1}, True) == {}
+    assert action(session, {"partitions": [], "replicas": [], "broker": 1}, True) == {}
     assert session.cluster.mock_calls == []
 
 

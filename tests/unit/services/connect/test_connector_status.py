@@ -6,10 +6,10 @@ import pytest
 from support.command_runner import run_command
 from support.fakes.scripted_http import scripted_http
 
+from logctl.admin.changes.executor import action_named
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed
-from logctl.services.connect.admin.actions import ACTIONS
 from logctl.services.connect.admin.settling import Expectation, Settling
 from logctl.services.connect.admin.status import Connector, Instance, root_cause
 from logctl.services.connect.admin.supervision import RestartSchedule
@@ -102,7 +102,7 @@ def test_a_change_that_is_never_seen_times_out():
         target = ClusterTarget(services={"connect": worker.url}, broker_optional=True)
         with open_session(target, 30) as session:
             deadline = Deadline(1000, lambda: 100.0 * len(worker.requests))
-            outcomes = ACTIONS["pause"](session.until(deadline), {"name": "a"}, False)
+            outcomes = action_named("connector.pause")(session.until(deadline), {"name": "a"}, False)
     [error] = outcomes.values()
     assert isinstance(error, DeadlineExceeded)
     assert error.message == "connector a was not reported as paused within 1000 s: running, without tasks"

@@ -6,7 +6,9 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
+from logctl.admin.changes.action import Action, action
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import Resource, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff, Deadline
@@ -68,11 +70,13 @@ def _rehearse(cluster: Cluster, deadline: Deadline) -> Outcomes:
     return {}
 
 
+@action("definition.check_rights")
 def _check_rights(session: Session, arguments: CheckRightsArguments, dry: bool) -> Outcomes:
     check_rights(session, arguments)
     return _rehearse(session.cluster, session.deadline)
 
 
+@action("definition.edit")
 def _edit(session: Session, arguments: EditArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     edit = DefinitionEdit.from_arguments(arguments)
@@ -150,6 +154,7 @@ def _set_paused(is_paused: bool, session: Session, arguments: QueryArguments, dr
     return _done({Resource(QUERY, query_id): f"query {query_id} was asked to {'pause' if is_paused else 'resume'}"})
 
 
+@action("definition.submit_job")
 def _submit_job(session: Session, arguments: QueryArguments, dry: bool) -> Outcomes:
     from logctl.services.sql.admin.flink.jobs import stop_query, submit_query
 
@@ -169,6 +174,7 @@ def _submit_job(session: Session, arguments: QueryArguments, dry: bool) -> Outco
     return {} if dry else _addition({Resource(FLINK_JOB, query_id): f"Flink runs query {query_id}"}, submit)
 
 
+@action("definition.stop_job")
 def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outcomes:
     from logctl.services.sql.admin.flink.jobs import stop_query
 
@@ -179,13 +185,9 @@ def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outco
     return _done({Resource(FLINK_JOB, query.id): f"stopped the Flink job of query {query.id}"})
 
 
-ACTIONS: Final = {
-    "check_rights": _check_rights,
-    "delete_results": delete_results,
-    "edit": _edit,
-    "pause": partial(_set_paused, True),
-    "resume": partial(_set_paused, False),
-    "revoke": revoke_unused,
-    "submit_job": _submit_job,
-    "stop_job": _stop_job,
-}
+PAUSE: Final = Action("definition.pause", partial(_set_paused, True))
+RESUME: Final = Action("definition.resume", partial(_set_paused, False))
+
+DEFINITION_KIND: Final = ResourceKind(
+    "definition", actions=(PAUSE, RESUME, _check_rights, delete_results, _edit, revoke_unused, _submit_job, _stop_job)
+)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import merged
@@ -224,3 +225,14 @@ def observe_jobs(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
     jobs = list_jobs(session)
     return ObservedStates({name: _RUNNING for name in names if name in jobs and not jobs[name].has_ended}, {})
+
+
+STREAM_KIND: Final = ResourceKind("stream", observe=observe_streams, shown_by="sql 'SHOW STREAMS'")
+TABLE_KIND: Final = ResourceKind("table", observe=observe_tables, shown_by="sql 'SHOW TABLES'")
+QUERY_KIND: Final = ResourceKind(
+    "query",
+    observe=observe_queries,
+    shown_by="sql query list",
+    implies=("acl",),  # the ACLs of the SQL service follow the query
+)
+FLINK_JOB_KIND: Final = ResourceKind("flink-job", observe=observe_jobs, shown_by="sql query list")

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final, TypedDict
 
+from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Topic
@@ -96,13 +97,14 @@ def deletion_plan(session: Session, topic: Topic, old_query: str, new_query: str
         own_settings=compacted.own if compacted else None,
     )
     sentence = f"wait until query {old_query} has stopped, and delete all records of topic {name}"
-    steps = [Step("definition.delete_results", sentence, arguments, Risk.DESTRUCTIVE, (Resource(QUERY, new_query),))]
+    steps = [Step(delete_results.name, sentence, arguments, Risk.DESTRUCTIVE, (Resource(QUERY, new_query),))]
     if compacted:
         restore = restoring_step(name, compacted)
         steps.append(restore._replace(arguments={**restore.arguments, IMPLIED: False}, about=()))
     return Plan("", steps=tuple(steps))
 
 
+@action("definition.delete_results")
 def delete_results(session: Session, arguments: DeleteResultsArguments, dry: bool) -> Outcomes:
     """Delete the topic's records. The end offsets are read before the definitions, so no new result is among them."""
     name = arguments["emptied_topic"]

@@ -1,0 +1,30 @@
+"""Declares what plans can observe and do for replica moves."""
+
+from typing import Final
+
+from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.admin.moves.cancel import cancel, observe_move
+from logctl.admin.moves.consequences import of_cancelled_moves, of_log_dir_moves, of_moved_replicas
+from logctl.admin.moves.destinations import refuse_stopped_destinations
+from logctl.admin.moves.journalled import grid_table
+from logctl.admin.moves.log_dir_moves import move_to_log_dirs, observe_replica_dirs
+from logctl.admin.moves.reassignments import observe_replicas
+from logctl.admin.moves.wave_run import move_replicas
+
+REPLICAS_KIND: Final = ResourceKind(
+    "replicas",
+    actions=(move_replicas,),
+    observe=observe_replicas,
+    consequences=(of_moved_replicas,),
+    check_stored_steps=refuse_stopped_destinations,
+    preview_table=grid_table,
+    shown_by="partition list",
+)
+REPLICA_DIR_KIND: Final = ResourceKind(
+    "replica-dir",
+    actions=(move_to_log_dirs,),
+    observe=observe_replica_dirs,
+    consequences=(of_log_dir_moves,),
+    shown_by="logdir describe",
+)
+MOVE_KIND: Final = ResourceKind("move", actions=(cancel,), observe=observe_move, consequences=(of_cancelled_moves,))

@@ -1,0 +1,11 @@
+"""Declares what plans can observe and do for restored topics."""
+
+from typing import Final
+
+from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.services.backup.admin.deletions import with_restores
+from logctl.services.backup.admin.restore_run import restore, ruled_steps
+
+BACKUP_TOPIC_KIND: Final = ResourceKind(
+    "backup-topic", actions=(restore,), check_new_plan=with_restores, ruled_steps=ruled_steps
+)

@@ -1,0 +1,36 @@
+"""Declares what plans can observe and do for mirrors and their failovers."""
+
+from typing import Final
+
+from logctl.admin.changes.resource_kinds import ResourceKind
+from logctl.services.mirror.admin import client_effects, streams_applications
+from logctl.services.mirror.admin.actions import complete_mirror, move_groups, stop_mirror
+from logctl.services.mirror.admin.delete import delete_mirror
+from logctl.services.mirror.admin.left_behind import record_decision
+from logctl.services.mirror.admin.resume import accept_stops
+from logctl.services.mirror.admin.retention_effects import (
+    of_accepted_settings,
+    of_deleted_mirror,
+    of_released_retention,
+)
+from logctl.services.mirror.admin.setting_decisions import decide_settings
+from logctl.services.mirror.admin.states import observe_failovers, observe_mirrors
+
+MIRROR_KIND: Final = ResourceKind(
+    "mirror",
+    actions=(stop_mirror, move_groups, complete_mirror, record_decision, accept_stops, decide_settings, delete_mirror),
+    observe=observe_mirrors,
+    consequences=(of_accepted_settings, of_released_retention, of_deleted_mirror),
+    shown_by="mirror list",
+    previews_states=False,
+    names_plan=True,
+)
+MIRROR_FAILOVER_KIND: Final = ResourceKind(
+    "mirror-failover",
+    observe=observe_failovers,
+    consequences=(client_effects.of_failover, streams_applications.of_failover),
+    shown_by="mirror list",
+    previews_states=False,
+    name_ends_at="/",
+    names_plan=True,
+)
