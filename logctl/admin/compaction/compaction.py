@@ -12,7 +12,7 @@ changes settings for a while (`cleaner_settings.py`).
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
@@ -48,6 +48,9 @@ from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import is_pattern, matching, refuse_regexes, report_patterns
 from logctl.wire import errors
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_compaction import CompactionPartition
 
 HELD_BY: Final = ("", "active segment", "last stable offset", "min.compaction.lag.ms")
 _RELEASED_BY: Final = {
@@ -179,27 +182,27 @@ def _reported(cluster: Cluster, names: Sequence[str] | None, deadline: Deadline)
     return CompactionStatus(sorted(replicas), failures, is_exact=True)
 
 
-def _replica(cluster: Cluster, node: int, place: TopicPartition, entry: Any) -> CompactedReplica:
+def _replica(cluster: Cluster, node: int, place: TopicPartition, entry: CompactionPartition) -> CompactedReplica:
     leader = cluster.leaders.get(place)
     return CompactedReplica(
-        place,
-        node,
-        leader is not None and leader.node_id == node,
-        _state(entry),
-        entry.clean_bytes + entry.dirty_bytes + entry.held_bytes,
-        entry.dirty_bytes,
-        entry.held_bytes,
-        HELD_BY[entry.held_by] if 0 <= entry.held_by < len(HELD_BY) else "unknown",
-        entry.dirty_ratio,
-        entry.min_ratio,
-        entry.first_dirty_offset,
-        entry.end_offset if entry.end_offset >= 0 else None,
-        entry.last_ended_ms if entry.last_ended_ms >= 0 else None,
-        entry.failure,
+        place=place,
+        broker=node,
+        is_leader=leader is not None and leader.node_id == node,
+        state=_state(entry),
+        size_bytes=entry.clean_bytes + entry.dirty_bytes + entry.held_bytes,
+        dirty_bytes=entry.dirty_bytes,
+        held_bytes=entry.held_bytes,
+        held_by=HELD_BY[entry.held_by] if 0 <= entry.held_by < len(HELD_BY) else "unknown",
+        dirty_ratio=entry.dirty_ratio,
+        min_dirty_ratio=entry.min_ratio,
+        first_dirty_offset=entry.first_dirty_offset,
+        end_offset=entry.end_offset if entry.end_offset >= 0 else None,
+        last_cleaned_ms=entry.last_ended_ms if entry.last_ended_ms >= 0 else None,
+        failure=entry.failure,
     )
 
 
-def _state(entry: Any) -> str:
+def _state(entry: CompactionPartition) -> str:
     if entry.is_running:
         return "cleaning"
     if entry.failure:

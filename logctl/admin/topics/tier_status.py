@@ -10,7 +10,7 @@ for each leader, so a cluster with two engines or releases works too. A figure t
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings import shell_words
@@ -27,6 +27,13 @@ from logctl.wire import errors
 from logctl.wire.api import BY_NAME
 from logctl.wire.connection import NotOffered
 from logctl.wire.special_timestamps import EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, LATEST, LATEST_TIERED
+
+if TYPE_CHECKING:
+    from logctl.wire.messages.describe_tiered_storage import (
+        DescribeTieredStorageResponse,
+        TieredPartitionState,
+        TierFailure,
+    )
 
 COPY_DISABLE: Final = "remote.log.copy.disable"
 _LIMITS: Final = ("local.retention.ms", "local.retention.bytes", "retention.ms", "retention.bytes")
@@ -142,7 +149,7 @@ def tier_status(cluster: Cluster, topics: Collection[str] | None, deadline: Dead
     are left out."""
     existing, failures = topics_of(cluster, cluster.refresh(deadline, topics))
     responses = described_tiers(cluster, topics, deadline.at_most(deadline.left_s / 2), failures)
-    replicas: dict[TopicPartition, dict[int, Any]] = {}
+    replicas: dict[TopicPartition, dict[int, TieredPartitionState]] = {}
     for node, response in responses.items():
         for topic in response.topics:
             for entry in topic.partitions:
@@ -222,7 +229,7 @@ def _whole(text: str | None) -> int | None:
 
 def described_tiers(
     cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline, failures: dict[str, LogctlError]
-) -> dict[int, Any]:
+) -> dict[int, DescribeTieredStorageResponse]:
     """Return the responses to DescribeTieredStorage, by broker. Adds the brokers that did not answer to `failures`."""
 
     if not cluster.offers("DescribeTieredStorage"):
@@ -239,7 +246,7 @@ def described_tiers(
     return {node: response for node, response in gathered.answers.items() if response.error_code == errors.NONE}
 
 
-def _name_store_in_hints(response: Any) -> None:
+def _name_store_in_hints(response: DescribeTieredStorageResponse) -> None:
     """Add the store's URL to the hints that advise `tier verify`. `tier verify` refuses a store whose server only a
     broker names, so the advised command must name that store."""
     try:
@@ -255,12 +262,12 @@ def _name_store_in_hints(response: Any) -> None:
             failure.hint = failure.hint.replace(VERIFY_COMMAND, advice)
 
 
-def _broker(node: int, response: Any) -> BrokerTier:
+def _broker(node: int, response: DescribeTieredStorageResponse) -> BrokerTier:
     problems = tuple(_problem(node, None, failure) for failure in response.failures)
     return BrokerTier(node, response.is_enabled, response.url, response.pending_deletions, problems)
 
 
-def _problem(node: int, place: TopicPartition | None, failure: Any) -> TierProblem:
+def _problem(node: int, place: TopicPartition | None, failure: TierFailure) -> TierProblem:
     task = _TASKS.get(failure.task, "other")
     return TierProblem(node, place, task, failure.message, failure.hint, _known(failure.since_ms))
 
@@ -269,7 +276,7 @@ def _reported(
     place: TopicPartition,
     leader: int | None,
     assigned: Sequence[int],
-    replicas: Mapping[int, Any],
+    replicas: Mapping[int, TieredPartitionState],
     failures: dict[str, LogctlError],
 ) -> PartitionTier:
     name = f"{place[0]}:{place[1]}"
@@ -284,17 +291,30 @@ def _reported(
     entry = None if leader is None else replicas.get(leader)
     if entry is None or entry.error_code != errors.NONE:
         return PartitionTier(place, leader, problems=problems)
-    figures = (
-        *(entry.start_offset, entry.local_start_offset, entry.tiered_end_offset, entry.end_offset),
-        *(entry.local_bytes, entry.remote_bytes, entry.remote_only_bytes, entry.remote_segments),
-        *(entry.backlog_bytes, entry.backlog_segments, entry.waiting_since_ms),
-    )
     shortest = None
     if all(node in replicas and replicas[node].error_code == errors.NONE for node in assigned):
         least = max(replicas.values(), key=lambda replica: replica.local_start_offset)
         shortest = least.local_start_offset, _known(least.remote_only_bytes)
-    local_only = map(_known, (entry.local_only_bytes, entry.local_only_since_ms))
-    return PartitionTier._make((place, leader, *map(_known, figures), True, problems, shortest, *local_only))
+    return PartitionTier(
+        place=place,
+        leader=leader,
+        start_offset=_known(entry.start_offset),
+        local_start_offset=_known(entry.local_start_offset),
+        tiered_end_offset=_known(entry.tiered_end_offset),
+        end_offset=_known(entry.end_offset),
+        local_bytes=_known(entry.local_bytes),
+        remote_bytes=_known(entry.remote_bytes),
+        remote_only_bytes=_known(entry.remote_only_bytes),
+        remote_segments=_known(entry.remote_segments),
+        backlog_bytes=_known(entry.backlog_bytes),
+        backlog_segments=_known(entry.backlog_segments),
+        waiting_since_ms=_known(entry.waiting_since_ms),
+        is_exact=True,
+        problems=problems,
+        shortest=shortest,
+        local_only_bytes=_known(entry.local_only_bytes),
+        local_only_since_ms=_known(entry.local_only_since_ms),
+    )
 
 
 def _known(number: int) -> int | None:
