@@ -42,7 +42,7 @@ class LayoutMember(NamedTuple):
     directory_id: str = ""
 
 
-_OPTIONAL_FIELDS: Final = LayoutMember._fields[3:]
+_OPTIONAL_FIELDS: Final = ("votes", "joined", "directory_id")
 """Fields that older files lack."""
 
 
@@ -108,7 +108,9 @@ def _unreadable(path: Path, problem: Exception) -> OperationFailed:
 
 def _member(document: dict[str, Any]) -> LayoutMember:
     return LayoutMember(
-        *(document[name] for name in LayoutMember._fields[:3]),
+        node_id=document["node_id"],
+        port=document["port"],
+        inner_port=document["inner_port"],
         **{name: document[name] for name in _OPTIONAL_FIELDS if name in document},
     )
 

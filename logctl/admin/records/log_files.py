@@ -19,6 +19,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, check_size, read_file
+from logctl.common.stored_fields import StoredFields
 from logctl.wire import compression
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
@@ -136,7 +137,8 @@ def read_time_index(path: Path) -> list[TimeEntry]:
 
 def read_aborted(path: Path) -> list[AbortedEntry]:
     """Raises UsageError."""
-    return [AbortedEntry(*entry) for entry in _entries(path, _ABORTED_ENTRY)]
+    fields = StoredFields(AbortedEntry, "version producer_id first_offset last_offset last_stable_offset")
+    return [fields.read(entry) for entry in _entries(path, _ABORTED_ENTRY)]
 
 
 def read_producers(path: Path) -> list[ProducerEntry]:

@@ -306,7 +306,11 @@ def _read_files(node: PlannedNode, unit: _PlannedFile) -> list[list[str]]:
 
 def _start(node: PlannedNode, flags: EngineFlags) -> dict[str, Any]:
     """For `first_start.py`."""
-    listeners = [list(item) for item in local_listeners(node.settings) if item.port and "${" not in item.host]
+    listeners = [
+        [item.name, item.host, item.port]
+        for item in local_listeners(node.settings)
+        if item.port and "${" not in item.host
+    ]
     need_quorum = broker_listener_names(node.settings) if flags.engine == "apache" else []
     return {"listeners": listeners, "need_quorum": need_quorum}
 

@@ -163,15 +163,18 @@ def _shown(lines: Sequence[str]) -> list[str]:
 
 
 def _document(segment: RemoteSegment) -> dict[str, Any]:
-    topic, topic_id, number = segment.partition
-    named = {"partition": [topic, uuid_text(topic_id), number], "segment_id": uuid_text(segment.segment_id)}
+    place = segment.partition
+    named = {
+        "partition": [place.topic, uuid_text(place.topic_id), place.partition],
+        "segment_id": uuid_text(segment.segment_id),
+    }
     return segment._asdict() | named
 
 
 def _segment(document: Mapping[str, Any]) -> RemoteSegment:
     topic, topic_id, number = document["partition"]
     return RemoteSegment(**document)._replace(
-        partition=RemotePartition(str(topic), uuid_from_text(topic_id), int(number)),
+        partition=RemotePartition(topic=str(topic), topic_id=uuid_from_text(topic_id), partition=int(number)),
         segment_id=uuid_from_text(document["segment_id"]),
         epochs=tuple((int(epoch), int(first)) for epoch, first in document["epochs"]),
     )

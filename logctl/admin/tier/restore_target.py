@@ -57,5 +57,9 @@ class RestoreCheckpoint:
             return None
         last, selection = self._selection.ranges[count - 1], self._selection
         gaps = [list(gap) for gap in selection.gaps if gap[0] < last.end_offset]
-        undecided = [list(one) for one in selection.undecided if one.first_offset < last.end_offset]
+        undecided = [
+            [aborted.producer_id, aborted.first_offset, aborted.marker_offset]
+            for aborted in selection.undecided
+            if aborted.first_offset < last.end_offset
+        ]
         return [last.stem, last.end_offset, gaps, undecided]

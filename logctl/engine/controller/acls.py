@@ -65,7 +65,7 @@ def create_acls(controller: Controller, request: CreateAclsRequest) -> Decision[
             continue
         if entry not in known:
             known.add(entry)
-            records.append(AccessControlEntryRecord(controller.new_uuid(), *entry))
+            records.append(AccessControlEntryRecord(controller.new_uuid(), **entry._asdict()))
         results.append(AclCreationResult(errors.NONE, None))
     return Decision(records, CreateAclsResponse(results=results))
 

@@ -47,7 +47,7 @@ def image_records(image: Image) -> Iterator[Any]:
     if image.next_producer_id:
         yield ProducerIdsRecord(broker_id=-1, broker_epoch=-1, next_producer_id=image.next_producer_id)
     for acl_id, entry in sorted(image.acls.items()):
-        yield AccessControlEntryRecord(acl_id, *entry)
+        yield AccessControlEntryRecord(acl_id, **entry._asdict())
     yield from image.kept.values()
 
 
@@ -67,7 +67,7 @@ def broker_record(broker: BrokerRegistration) -> RegisterBrokerRecord:
         broker_id=broker.broker_id,
         incarnation_id=broker.incarnation_id,
         broker_epoch=broker.epoch,
-        end_points=[Listener(*endpoint) for endpoint in broker.endpoints],
+        end_points=[Listener(**endpoint._asdict()) for endpoint in broker.endpoints],
         features=[Feature(name, *levels) for name, levels in sorted(broker.features.items())],
         rack=broker.rack,
         fenced=broker.fenced,

@@ -30,6 +30,14 @@ class AbortedTransaction(NamedTuple):
         return min(self) >= 0 and max(self.first_offset, self.last_stable_offset - 1) <= self.last_offset
 
 
+def _entry(producer_id: int, first: int, last: int, stable: int) -> AbortedTransaction:
+    return AbortedTransaction(producer_id=producer_id, first_offset=first, last_offset=last, last_stable_offset=stable)
+
+
+def _packed(entry: AbortedTransaction) -> bytes:
+    return _ENTRY.pack(0, entry.producer_id, entry.first_offset, entry.last_offset, entry.last_stable_offset)
+
+
 class LoadedIndex:
     """The entries of one file in memory, packed as on disk. They are in the order of their markers."""
 
@@ -45,21 +53,21 @@ class LoadedIndex:
         return len(self._data) // _ENTRY.size
 
     def __getitem__(self, number: int) -> AbortedTransaction:
-        return AbortedTransaction(*_ENTRY.unpack_from(self._data, number * _ENTRY.size)[1:])
+        return _entry(*_ENTRY.unpack_from(self._data, number * _ENTRY.size)[1:])
 
     def fits(self, start_offset: int, end_offset: int) -> bool:
         """Whether the entries can be those of a segment with these offsets."""
         before = start_offset - 1
         whole = len(self) * _ENTRY.size
         for version, *fields in _ENTRY.iter_unpack(self._data[:whole]):
-            entry = AbortedTransaction(*fields)
+            entry = _entry(*fields)
             if version or not entry.is_plausible or not before < entry.last_offset < end_offset:
                 return False
             before = entry.last_offset
         return whole == len(self._data)
 
     def add(self, entry: AbortedTransaction) -> None:
-        self._data += _ENTRY.pack(0, *entry)
+        self._data += _packed(entry)
 
     def cut(self, end_offset: int) -> None:
         """Remove the entries whose marker is at `end_offset` or behind it."""
@@ -77,13 +85,13 @@ def content(disk: Disk, path: str) -> bytes:
 
 
 def encode(entries: Iterable[AbortedTransaction]) -> bytes:
-    return b"".join(_ENTRY.pack(0, *entry) for entry in entries)
+    return b"".join(_packed(entry) for entry in entries)
 
 
 def decode(data: bytes) -> list[AbortedTransaction]:
     """Bytes that do not make an entry are ignored."""
     whole = data[: len(data) // _ENTRY.size * _ENTRY.size]
-    return [AbortedTransaction(*entry[1:]) for entry in _ENTRY.iter_unpack(whole)]
+    return [_entry(*entry[1:]) for entry in _ENTRY.iter_unpack(whole)]
 
 
 def append(file: File, entries: list[AbortedTransaction]) -> None:

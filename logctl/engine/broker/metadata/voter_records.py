@@ -45,7 +45,7 @@ def voters_control(voters: VoterSet) -> ControlRecord:
         stored.Voter(
             voter_id=one.node_id,
             voter_directory_id=one.directory_id,
-            endpoints=[stored.Endpoint(*address) for address in one.addresses],
+            endpoints=[stored.Endpoint(**address._asdict()) for address in one.addresses],
             kraft_version_feature=stored.KRaftVersionFeature(one.lowest, one.highest),
         )
         for one in voters

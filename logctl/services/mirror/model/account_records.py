@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Collection
 from typing import Any, Final
 
+from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.account import (
     AccountClass,
     AccountItem,
@@ -27,6 +28,11 @@ from logctl.services.mirror.model.control_json import ControlEntry, decode, enco
 
 _KEY: Final = "account"
 _LEFT: Final = "left/"
+_ITEM: Final = StoredFields(
+    AccountItem,
+    "kind name reason detail is_selected holds_data group_type uncopied_topics reads_mirrored_topics next_reason "
+    "deleted_records is_by_retention other_mirror holds_schemas",
+)
 _COMPARED: Final = (AccountReason.DIFFERS, AccountReason.NARROWED, AccountReason.AT_FAILOVER)
 _SETTINGS: Final = AccountKind.SETTING, AccountClass.LEFT_BEHIND
 _MAX_ITEM_BYTES: Final = 256 << 10
@@ -43,7 +49,7 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     for item in account.by_importance():
         is_stored = item.is_missing or item.deleted_records > 0 or item.reason is AccountReason.INTERNAL
         is_stored |= item.is_copied_as_schemas or (item.is_named and len(rows) < _MAX_OTHER_ITEMS)
-        size_bytes += len(json.dumps(item)) if is_stored else 0
+        size_bytes += len(json.dumps(_ITEM.values(item))) if is_stored else 0
         if is_stored and size_bytes <= _MAX_ITEM_BYTES:
             rows.append(item)
         else:
@@ -53,8 +59,8 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     compared = list(filter(_is_compared, rows))
     omitted.update((item.kind, item.account_class) for item in compared)
     fields = {
-        "items": [item for item in rows if not _is_compared(item)],
-        "compared_items": compared,
+        "items": [_ITEM.values(item) for item in rows if not _is_compared(item)],
+        "compared_items": list(map(_ITEM.values, compared)),
         "unlisted": {kind: text for kind, text in sorted(account.unlisted.items()) if kind is not AccountKind.SETTING},
         "settings_unlisted": account.unlisted.get(AccountKind.SETTING),
         "omitted": sorted((*key, count) for key, count in omitted.items() if key != _SETTINGS),
@@ -114,7 +120,7 @@ def _after_failover(item: AccountItem, moved_groups: Collection[str]) -> Account
 
 
 def _item(row: list[Any]) -> AccountItem:
-    item = AccountItem(*row[: len(AccountItem._fields)])
+    item = _ITEM.read(row)
     return item._replace(
         kind=AccountKind(item.kind),
         reason=item.reason and AccountReason(item.reason),

@@ -22,6 +22,7 @@ from logctl.client.routing import Cluster, refusal
 from logctl.client.service_records import customary_format
 from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.stored_fields import StoredFields
 from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.model.acl_rules import (
     deny_first,
@@ -50,6 +51,9 @@ from logctl.services.mirror.model.service_selection import holds_schemas
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
 
+_ACL: Final = StoredFields(
+    AccessControlEntry, "resource_type resource_name pattern_type principal host operation permission_type"
+)
 _MADE: Final = "acl/made/"
 _AT_FAILOVER: Final = "acl/failover/"
 _NARROWED: Final = "acl/narrowed/"
@@ -254,7 +258,7 @@ def possible_substitutes(control: MirrorControl) -> list[AccessControlEntry]:
 def _stored_with_topic(control: MirrorControl, prefix: str) -> dict[AccessControlEntry, str]:
     with reading(control.name, "acl"):
         stored = control.with_prefix(prefix).items()
-        return {AccessControlEntry(*json.loads(key)): decode(value)["topic"] for key, value in stored}
+        return {_ACL.read(json.loads(key)): decode(value)["topic"] for key, value in stored}
 
 
 def _unchanged_for(
@@ -357,13 +361,13 @@ def _change(target: Cluster, verb: str, acls: Iterable[AccessControlEntry], dead
 
 def _stored(control: MirrorControl, prefix: str) -> set[AccessControlEntry]:
     with reading(control.name, "acl"):
-        return {AccessControlEntry(*json.loads(key)) for key in control.with_prefix(prefix)}
+        return {_ACL.read(json.loads(key)) for key in control.with_prefix(prefix)}
 
 
 def _stored_replacements(control: MirrorControl, prefix: str) -> _Replacements:
     with reading(control.name, "acl"):
         return {
-            AccessControlEntry(*json.loads(key)): [AccessControlEntry(*fields) for fields in wider]
+            _ACL.read(json.loads(key)): [_ACL.read(fields) for fields in wider]
             for key, value in control.with_prefix(prefix).items()
             if (wider := decode(value).get("replaced_by")) is not None
         }
@@ -376,7 +380,7 @@ def _list_entries(
     stored, entries = _stored_replacements(control, prefix), []
     for acl in deny_first(acls):
         if (wider := replacements.get(acl, [])) != stored.get(acl):
-            entries += _entries(prefix, [acl], encode({"replaced_by": [list(other) for other in wider]}))
+            entries += _entries(prefix, [acl], encode({"replaced_by": [_ACL.values(other) for other in wider]}))
     return entries
 
 
@@ -390,4 +394,4 @@ def _topic_entries(control: MirrorControl, prefix: str, wanted: Mapping[AccessCo
 
 
 def _entries(prefix: str, acls: Iterable[AccessControlEntry], value: bytes | None) -> list[ControlEntry]:
-    return [(prefix + json.dumps(acl, separators=(",", ":")), value) for acl in acls]
+    return [(prefix + json.dumps(_ACL.values(acl), separators=(",", ":")), value) for acl in acls]

@@ -8,9 +8,11 @@ from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, TypeVar
 
 from logctl.common.errors import OperationFailed
+from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 
 VERSION: Final = 1
+UNMATCHED_FIELDS: Final = StoredFields(UnmatchedRecords, "first end records")
 _TOPIC_IDS: Final = ("source_topic_id", "target_topic_id")
 _UNMATCHED: Final = ("source_only", "target_only")
 
@@ -59,12 +61,15 @@ def stop_to_json(stop: PartitionStop) -> dict[str, Any]:
     resumed = None
     if stop.resumed is not None:
         resumed = stop.resumed._asdict() | {field: getattr(stop.resumed, field).hex() for field in _TOPIC_IDS}
+        resumed |= {field: UNMATCHED_FIELDS.values(resumed[field]) for field in _UNMATCHED}
     return stop._asdict() | {"cause": stop.cause.value, "resumed": resumed}
 
 
 def stop_from_json(fields: Mapping[str, Any]) -> PartitionStop:
     resumed = None
     if (stored := fields["resumed"]) is not None:
-        stored = stored | {field: UnmatchedRecords(*stored[field]) for field in _UNMATCHED}
+        stored = stored | {field: UNMATCHED_FIELDS.read(stored[field]) for field in _UNMATCHED}
         resumed = from_fields(CopyPosition, stored | {field: bytes.fromhex(stored[field]) for field in _TOPIC_IDS})
-    return PartitionStop(StopCause(fields["cause"]), fields["problem"], fields["advice"], resumed)
+    return PartitionStop(
+        cause=StopCause(fields["cause"]), problem=fields["problem"], advice=fields["advice"], resumed=resumed
+    )

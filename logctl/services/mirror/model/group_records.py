@@ -9,16 +9,18 @@ A record is written only when it changes, and always before the commit that it a
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.share_positions import SharePosition
 from logctl.client.positions import TopicPartition
+from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
 
 _PREFIX: Final = "group/"
 _LAST_READ_KEY: Final = "groups"
+_SHARE: Final = StoredFields(SharePosition, "start offset finished")
 _BLOCK: Final = 32
 """So many partitions fit a record, each with the 4 KiB of metadata that brokers accept by default."""
 
@@ -59,13 +61,7 @@ def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
         for key, value in control.with_prefix(_PREFIX).items():
             topic, _, group = key.split("/", 2)
             for number, fields in decode(value)["offsets"].items():
-                offset, metadata, read_ms, generation, written, back, carried, *later = fields
-                kind, share, *flags = later or ("", None)
-                position = None if share is None else SharePosition(*share[:3])
-                inverted = None if back is None else Translation(int(back[0]), Accuracy(back[1]))
-                record = GroupRecord(offset, metadata, read_ms, generation, tuple(written), inverted, carried)
-                record = record._replace(kind=kind, share=position, is_foreign=any(flags[:1]))
-                records[group, (topic, int(number))] = record
+                records[group, (topic, int(number))] = _record(fields)
     return records
 
 
@@ -88,9 +84,42 @@ def changed_entries(
     }
     for place, record in {**stored, **wanted}.items() if blocks else ():
         if record is not None and (block := blocks.get(_key(place))) is not None:
-            inverted = record.inverted and (record.inverted.offset, record.inverted.accuracy.value)
-            block[place[1][1]] = [*record[:5], inverted, record.carried, *(record[7:] if record.kind else ())]
+            block[place[1][1]] = _array(record)
     return [(key, encode({"offsets": block}) if block else None) for key, block in blocks.items()]
+
+
+def _array(record: GroupRecord) -> list[object]:
+    """Return the record as it is stored. Only share and streams groups have the last three fields."""
+    inverted = record.inverted and (record.inverted.offset, record.inverted.accuracy.value)
+    share = record.share and _SHARE.values(record.share)
+    later = (record.kind, share, record.is_foreign) if record.kind else ()
+    return [
+        record.source_offset,
+        record.metadata,
+        record.read_ms,
+        record.generation,
+        record.written,
+        inverted,
+        record.carried,
+        *later,
+    ]
+
+
+def _record(array: list[Any]) -> GroupRecord:
+    source_offset, metadata, read_ms, generation, written, inverted, carried, *later = array
+    kind, share, *flags = later or ("", None)
+    return GroupRecord(
+        source_offset=source_offset,
+        metadata=metadata,
+        read_ms=read_ms,
+        generation=generation,
+        written=tuple(written),
+        inverted=None if inverted is None else Translation(offset=int(inverted[0]), accuracy=Accuracy(inverted[1])),
+        carried=carried,
+        kind=kind,
+        share=None if share is None else _SHARE.read(share),
+        is_foreign=any(flags[:1]),
+    )
 
 
 def _key(place: GroupPartition) -> str:

@@ -12,6 +12,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.client.positions import TopicPartition
+from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.control_json import decode, encode, from_fields, stop_from_json, stop_to_json
 from logctl.services.mirror.model.progress import PartitionStop
 
@@ -46,6 +47,9 @@ class MirrorProblem(NamedTuple):
     area: str
     problem: str
     advice: str = ""
+
+
+_PROBLEM: Final = StoredFields(MirrorProblem, "area problem advice")
 
 
 class InstanceStatus(NamedTuple):
@@ -110,7 +114,7 @@ def status_records(status: InstanceStatus) -> dict[str, bytes]:
         f"partitions/{status.instance}/{number}": encode({"partitions": rows[start : start + _CHUNK_PARTITIONS]})
         for number, start in zip(count(), range(0, len(rows), _CHUNK_PARTITIONS))
     }
-    problems = [[text[:_MAX_TEXT] for text in problem] for problem in status.problems[:_MAX_PROBLEMS]]
+    problems = [[text[:_MAX_TEXT] for text in _PROBLEM.values(problem)] for problem in status.problems[:_MAX_PROBLEMS]]
     if (more := len(status.problems) - _MAX_PROBLEMS) > 0:
         omitted = f"the mirror's status omits {more} of this instance's {len(status.problems)} problems"
         problems.append(["instance", omitted, "find all of the mirror's problems in the log of `logctl mirror run`"])
@@ -142,7 +146,9 @@ def _parse_instance(head: dict[str, Any], records: Mapping[str, bytes]) -> Insta
         value = records.get(f"partitions/{head['instance']}/{number}")
         for topic, index, end, seen_ms, oldest_ms, stop, *_ in decode(value)["partitions"] if value else ():
             seen_ms = None if end is None else seen_ms or head["seen_ms"]
-            partitions[topic, index] = PartitionStatus(end, seen_ms, oldest_ms, stop and stop_from_json(stop))
-    problems = tuple(MirrorProblem(*problem[:3]) for problem in head["problems"])
+            partitions[topic, index] = PartitionStatus(
+                source_end=end, seen_ms=seen_ms, oldest_uncopied_ms=oldest_ms, stop=stop and stop_from_json(stop)
+            )
+    problems = tuple(map(_PROBLEM.read, head["problems"]))
     earlier = {"keeps_account": False, "copies_whole_registry": False}
     return from_fields(InstanceStatus, earlier | head | {"problems": problems, "partitions": partitions})

@@ -14,16 +14,24 @@ from typing import Final, NamedTuple
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.stored_fields import StoredFields
+from logctl.services.mirror.model.control_json import UNMATCHED_FIELDS
 from logctl.services.mirror.model.names import positions_topic
-from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, UnmatchedRecords
+from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
 from logctl.services.mirror.model.run_tree import NewChunk, RunTail, RunTree, decode_levels, decode_runs, encode_levels
 from logctl.services.mirror.model.state_reader import NewestValues, UnreadableMirrorState
 from logctl.wire.records import NewRecord
 
 OPEN_TRANSACTION_PATIENCE_S: Final = 1.0
 _VERSION: Final = 0
+_POSITION: Final = StoredFields(
+    CopyPosition,
+    "source_topic_id target_topic_id source_offset target_offset source_epoch timestamp_ms updated_ms skipped "
+    "caught_up_ms source_checksum",
+)
 _FIXED: Final = struct.Struct(">B16s16sqqiqqqqq6qIqI")
-"""Version, the fields of CopyPosition, the map's generation and floor, and the size of the links in bytes."""
+"""Version, _POSITION, the unmatched records of the source and of the target, the map's generation and floor, and the
+size of the links in bytes."""
 
 
 class StoredPosition(NamedTuple):
@@ -33,8 +41,9 @@ class StoredPosition(NamedTuple):
     """Kept because the links change far less often than the position."""
 
     def encode(self) -> bytes:
-        position, tree, levels = self
-        fields = *position[:-2], *position.source_only, *position.target_only
+        position, tree, levels = self.position, self.tree, self.encoded_levels
+        unmatched = UNMATCHED_FIELDS.values(position.source_only) + UNMATCHED_FIELDS.values(position.target_only)
+        fields = _POSITION.values(position) + unmatched
         return _FIXED.pack(_VERSION, *fields, tree.generation, tree.floor, len(levels)) + levels + tree.tail.encoded
 
 
@@ -54,7 +63,8 @@ def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
         runs = decode_runs(encoded)
         source, target, length = runs[-1] if runs else (0, 0, 0)
         tail = RunTail(encoded, len(runs), source + length, target + length)
-        position = CopyPosition._make([*fields[:-6], UnmatchedRecords(*fields[-6:-3]), UnmatchedRecords(*fields[-3:])])
+        source_only, target_only = UNMATCHED_FIELDS.read(fields[-6:-3]), UNMATCHED_FIELDS.read(fields[-3:])
+        position = _POSITION.read(fields[:-6], source_only=source_only, target_only=target_only)
         return StoredPosition(position, RunTree(generation, floor, decode_levels(levels), tail), levels)
     except (ValueError, struct.error) as error:
         raise UnreadableMirrorState(topic, f"the record with key {key!r} is invalid: {error}") from error

@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.progress import OffsetRun
 
 FANOUT: Final = 8
@@ -36,6 +37,9 @@ class ChunkLink(NamedTuple):
     source_offset: int
     target_offset: int
     chunk_offset: int
+
+
+_LINK: Final = StoredFields(ChunkLink, "source_offset target_offset chunk_offset")
 
 
 class TreeLevel(NamedTuple):
@@ -69,7 +73,8 @@ class RunTail(NamedTuple):
         """Each run is stored as its distances from the previous run, in zigzag form, and its length."""
         encoded, count, source_end, target_end = self
         numbers: list[int] = []
-        for source, target, length in runs:
+        for run in runs:
+            source, target, length = run.source_offset, run.target_offset, run.length
             if length and numbers and numbers[-1] and source == source_end and target == target_end:
                 numbers[-1] += length
             else:
@@ -156,7 +161,7 @@ def _seal_links(levels: list[TreeLevel], number: int) -> NewChunk:
     links, parent = levels[number].links[:FANOUT], levels[number + 1]
     levels[number] = levels[number]._replace(links=levels[number].links[FANOUT:])
     levels[number + 1] = parent._replace(written=parent.written + 1)
-    value = encode_varints([field for link in links for field in link])
+    value = encode_varints([field for link in links for field in _LINK.values(link)])
     return NewChunk(number + 1, parent.written, value, *_lowest(links))
 
 
@@ -238,7 +243,7 @@ def decode_runs(encoded: bytes) -> list[OffsetRun]:
     for source_gap, target_gap, length in _triples(decode_varints(encoded)):
         source += (source_gap >> 1) ^ -(source_gap & 1)
         target += (target_gap >> 1) ^ -(target_gap & 1)
-        runs.append(OffsetRun(source, target, length))
+        runs.append(OffsetRun(source_offset=source, target_offset=target, length=length))
         source += length
         target += length
     return runs
@@ -253,7 +258,7 @@ def encode_levels(levels: Iterable[TreeLevel]) -> bytes:
     numbers: list[int] = []
     for level in levels:
         numbers += (level.deleted, level.expired, level.written, len(level.links))
-        numbers += (field for link in level.links for field in link)
+        numbers += (field for link in level.links for field in _LINK.values(link))
     return encode_varints(numbers)
 
 
@@ -262,10 +267,10 @@ def decode_levels(encoded: bytes) -> tuple[TreeLevel, ...]:
     numbers, levels, start = decode_varints(encoded), [], 0
     while start < len(numbers):
         deleted, expired, written, count = numbers[start : start + 4]
-        links = tuple(map(ChunkLink._make, _triples(numbers[start + 4 : start + 4 + 3 * count])))
+        links = tuple(map(_LINK.read, _triples(numbers[start + 4 : start + 4 + 3 * count])))
         if len(links) != count:
             raise ValueError("the record's source-to-target offset map is truncated")
-        levels.append(TreeLevel(deleted, expired, written, links))
+        levels.append(TreeLevel(deleted=deleted, expired=expired, written=written, links=links))
         start += 4 + 3 * count
     return tuple(levels)
 

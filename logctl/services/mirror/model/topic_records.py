@@ -13,11 +13,13 @@ import uuid
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.common.stored_fields import StoredFields
 from logctl.services.mirror.model.control import DECISION_PREFIX, MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference
 
 _PREFIX: Final = "topic/"
+_DIFFERENCE: Final = StoredFields(SettingDifference, "copy source")
 _IDS: Final = ("target_id", "source_id", "recreated_id")
 
 
@@ -79,9 +81,7 @@ def _stored_topic(fields: Mapping[str, Any]) -> StoredTopic:
 
 
 def _copy_settings(fields: Mapping[str, Any]) -> CopySettings:
-    own, waiting = (
-        {name: SettingDifference(*pair) for name, pair in fields[key].items()} for key in ("own", "waiting")
-    )
+    own, waiting = ({name: _DIFFERENCE.read(pair) for name, pair in fields[key].items()} for key in ("own", "waiting"))
     left, writing, accepted = (dict(fields[key]) for key in ("left", "writing", "accepted"))
     return CopySettings(
         left, writing, own, waiting, accepted, tuple(fields["decided"]), fields.get("lacks_delete", False)
@@ -97,4 +97,6 @@ def topic_entry(topic: str, stored: StoredTopic | None) -> ControlEntry:
     if stored.settings is not None:
         parts = stored.settings._asdict().items()
         fields["settings"] = {key: dict(part) if isinstance(part, Mapping) else part for key, part in parts}
+        for key, differences in (("own", stored.settings.own), ("waiting", stored.settings.waiting)):
+            fields["settings"][key] = {name: _DIFFERENCE.values(pair) for name, pair in differences.items()}
     return _PREFIX + topic, encode(fields)

@@ -29,6 +29,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.positions import TopicPartition
+from logctl.common.stored_fields import StoredFields
 from logctl.services.sql.model.continuous.changelog import ChangelogPosition
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.definitions import QueryDefinition, query_record
@@ -38,6 +39,7 @@ VERSION: Final = 2
 """Version 1 has no changelog."""
 _REASON_CHARACTERS: Final = 240
 """Offset metadata may have 4,096 bytes by default, and JSON takes up to 6 for a character."""
+_FINGERPRINT: Final = StoredFields(StateFingerprint, "table_rows joined_rows")
 _LATER_TOTALS: Final = ("ungrouped", "mistimed", "last_drop_ms")
 """Stored beside `totals`, where release 0.4.0 accepts no unknown field."""
 
@@ -118,6 +120,8 @@ def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, OffsetAndMet
         fields: dict[str, Any] = {"version": VERSION, **progress._asdict()}
         if partition == head:
             fields |= {**checkpoint._asdict(), "partitions": len(checkpoint.partitions)}
+            fields["fingerprint"] = checkpoint.fingerprint and _FINGERPRINT.values(checkpoint.fingerprint)
+            fields["changelog"] = checkpoint.changelog and checkpoint.changelog.to_json()
             fields["totals"] = checkpoint.totals._asdict()
             fields |= {name: fields["totals"].pop(name) for name in _LATER_TOTALS}
         text = json.dumps(fields, separators=(",", ":"), ensure_ascii=False)
@@ -143,7 +147,7 @@ def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryC
         fields["sink_partitions"] = int(head.get("sink_partitions", 0))
         later_totals = {name: head[name] for name in _LATER_TOTALS if name in head}
         fields |= {"partitions": partitions, "totals": QueryTotals(**head["totals"], **later_totals)}
-        fields["fingerprint"] = head["fingerprint"] and StateFingerprint(*head["fingerprint"])
+        fields["fingerprint"] = head["fingerprint"] and _FINGERPRINT.read(head["fingerprint"])
         fields["changelog"] = head.get("changelog") and ChangelogPosition.from_json(head["changelog"])
         checkpoint = QueryCheckpoint(**fields)
     except NewerCheckpoint:

@@ -30,6 +30,7 @@ from logctl.common.errors import OperationFailed
 from logctl.common.fsync import fsync, fsync_folder
 from logctl.common.private_folders import make_private_folder
 from logctl.common.process_lock import take_lock
+from logctl.common.stored_fields import StoredFields
 from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
@@ -41,6 +42,7 @@ from logctl.services.sql.server.checkpoint import (
 )
 from logctl.wire.records import NewRecord
 
+_OFFSET: Final = StoredFields(OffsetAndMetadata, "offset metadata")
 _OUTBOX_HEADER: Final = struct.Struct(">24sII")
 """Token, number of records, and the CRC-32 of the rest: the timestamps and lengths, then the keys and values."""
 _RECORD_FIELDS: Final = struct.Struct(">qii")
@@ -184,13 +186,15 @@ class QueryStore:
         """As it was when the database was opened."""
         entries = json.loads(self._offsets)
         try:
-            return checkpoint_of({(topic, number): OffsetAndMetadata(*found) for topic, number, found in entries})
+            return checkpoint_of({(topic, number): _OFFSET.read(found) for topic, number, found in entries})
         except NewerCheckpoint:
             return None
 
     def save(self, checkpoint: QueryCheckpoint) -> None:
         """In the transaction of the step."""
-        document = json.dumps([(*partition, found) for partition, found in offsets_of(checkpoint).items()])
+        document = json.dumps(
+            [(*partition, _OFFSET.values(found)) for partition, found in offsets_of(checkpoint).items()]
+        )
         self.database.execute("UPDATE service_progress SET offsets = ?", [document])
 
     def close(self) -> None:

@@ -219,13 +219,13 @@ class ShareStateShard:
             update = ShareUpdateValue(
                 state.snapshot_epoch, leader_epoch, start_offset, complete_count, state_batches(changes)
             )
-            result.append(ShareUpdateKey(*key), update)
+            result.append(ShareUpdateKey(key.group_id, key.topic_id, key.partition), update)
 
     def _append_snapshot(
         self, result: CoordinatorResult, key: SharePartitionKey, snapshot: ShareSnapshotValue | None
     ) -> None:
         self._apply_snapshot(key, snapshot, self._end_offset() + len(result.entries))
-        result.append(ShareSnapshotKey(*key), snapshot)
+        result.append(ShareSnapshotKey(key.group_id, key.topic_id, key.partition), snapshot)
 
     def _apply_snapshot(self, key: SharePartitionKey, snapshot: ShareSnapshotValue | None, offset: int) -> None:
         old = self.states.pop(key, None)

@@ -20,6 +20,7 @@ from typing import Any, Final, NamedTuple
 import duckdb
 import numpy as np
 
+from logctl.common.stored_fields import StoredFields
 from logctl.services.sql.model.continuous.changelog_entries import RowsPiece, encode_entry, read_piece
 from logctl.services.sql.model.continuous.event_time import EventTime
 from logctl.services.sql.model.continuous.state_changes import ROW_ID, StateChanges
@@ -59,6 +60,10 @@ class SnapshotProgress(NamedTuple):
     row_id: int = 0
 
 
+_SPAN: Final = StoredFields(ChangelogSpan, "offset step digest copied_rows copied_bytes plain_bytes stored_bytes")
+_SNAPSHOT: Final = StoredFields(SnapshotProgress, "end_id table row_id")
+
+
 class ChangelogPosition(NamedTuple):
     """`complete`: the entries that give the state; None until the first snapshot has ended."""
 
@@ -78,8 +83,16 @@ class ChangelogPosition(NamedTuple):
     def from_json(cls, fields: Any) -> ChangelogPosition:
         """Raises TypeError and ValueError."""
         topic_id, next_row_id, complete, snapshot = fields
-        snapshot = snapshot and SnapshotProgress(ChangelogSpan(*snapshot[0]), *snapshot[1:])
-        return cls(topic_id, next_row_id, complete and ChangelogSpan(*complete), snapshot)
+        return cls(
+            topic_id=topic_id,
+            next_row_id=next_row_id,
+            complete=complete and _SPAN.read(complete),
+            snapshot=snapshot and _SNAPSHOT.read(snapshot[1:], span=_SPAN.read(snapshot[0])),
+        )
+
+    def to_json(self) -> list[object]:
+        snapshot = self.snapshot and (_SPAN.values(self.snapshot.span), *_SNAPSHOT.values(self.snapshot))
+        return [self.topic_id, self.next_row_id, self.complete and _SPAN.values(self.complete), snapshot]
 
 
 def next_digest(digest: str, entry: bytes) -> str:
