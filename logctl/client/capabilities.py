@@ -1,8 +1,7 @@
 """What a cluster offers, in an operator's words, and since which version Apache Kafka has it.
 
 A capability is an API that a broker's ApiVersions lists; nothing is concluded from a vendor's name. The table has for
-each API its purpose, the Apache Kafka release that introduced it, and the commands that need it. APIs between nodes are
-included.
+each API its purpose and the Apache Kafka release that introduced it. APIs between nodes are included.
 
 The release is the one that clusters without ZooKeeper need, and without a switch for early access. They came with 2.8:
 what they had from the beginning has the release in which the API was new. Clusters with ZooKeeper had the others
@@ -29,11 +28,10 @@ _LAST_KEY_BEFORE_KRAFT: Final = 51
 
 
 class Capability(NamedTuple):
-    """`called`: what it is for, to follow 'to'; `since`: a release of Apache Kafka; `commands`: without `logctl`."""
+    """`called`: what it is for, to follow 'to'; `since`: a release of Apache Kafka."""
 
     called: str
     since: str
-    commands: tuple[str, ...] = ()
 
 
 _ROWS: Final = """
@@ -132,74 +130,12 @@ UnregisterController         | 4.4    | remove the registration of a stopped con
 """API, the release of Apache Kafka since which clusters without ZooKeeper have it, and what it is good for (to follow
 'to')."""
 
-_NEEDED_BY: Final = """
-Produce                      | record produce, record perf
-Fetch                        | record consume, record verify, group peek
-ListOffsets                  | group lag, group reset, topic trim
-Metadata                     | topic list, node list, cluster info
-OffsetCommit                 | group reset, group clone-offsets
-OffsetFetch                  | group lag, group describe
-FindCoordinator              | group describe, txn describe
-DescribeGroups               | group describe, group members
-ListGroups                   | group list
-ApiVersions                  | cluster api-versions, cluster features
-CreateTopics                 | topic create, topic clone
-DeleteTopics                 | topic delete
-DeleteRecords                | topic trim
-InitProducerId               | record produce
-WriteTxnMarkers              | txn abort
-DescribeAcls                 | acl list
-CreateAcls                   | acl grant
-DeleteAcls                   | acl revoke
-DescribeConfigs              | config list, config get, config diff, topic describe
-AlterReplicaLogDirs          | logdir move
-DescribeLogDirs              | logdir list, topic size, cluster health
-CreatePartitions             | topic alter
-CreateDelegationToken        | token create
-RenewDelegationToken         | token renew
-ExpireDelegationToken        | token expire
-DescribeDelegationToken      | token list
-DeleteGroups                 | group delete
-ElectLeaders                 | partition elect
-IncrementalAlterConfigs      | config set, config unset, config append, config subtract
-AlterPartitionReassignments  | reassign execute, reassign cancel, reassign move, node drain, node decommission
-ListPartitionReassignments   | reassign status, cluster health, node drain
-UnregisterBroker             | node decommission
-OffsetDelete                 | group delete-offsets
-DescribeClientQuotas         | quota list, quota explain
-AlterClientQuotas            | quota set, quota unset
-DescribeUserScramCredentials | user list
-AlterUserScramCredentials    | user create, user alter, user delete
-DescribeQuorum               | cluster quorum, cluster health
-UpdateFeatures               | cluster feature-upgrade, cluster feature-downgrade, cluster feature-disable
-AddRaftVoter                 | cluster quorum-add
-RemoveRaftVoter              | cluster quorum-remove
-DescribeCluster              | node list
-DescribeProducers            | txn producers, txn find-hanging
-DescribeTransactions         | txn describe
-ListTransactions             | txn list
-ConsumerGroupDescribe        | group describe
-ListConfigResources          | config list
-DescribeTopicPartitions      | topic describe
-ShareGroupDescribe           | group describe
-StreamsGroupDescribe         | group describe
-DescribeShareGroupOffsets    | group lag
-AlterShareGroupOffsets       | group reset
-DeleteShareGroupOffsets      | group delete-offsets
-"""
-"""API, and the commands that need it."""
-
 
 def _cells(text: str) -> list[list[str]]:
     return [[cell.strip() for cell in line.split("|")] for line in text.strip().splitlines()]
 
 
-def _table() -> dict[str, Capability]:
-    needed_by = {api: tuple(one.strip() for one in commands.split(",")) for api, commands in _cells(_NEEDED_BY)}
-    return {api: Capability(called, since, needed_by.get(api, ())) for api, since, called in _cells(_ROWS)}
-
-
-CAPABILITIES: Final[Mapping[str, Capability]] = _table()
+CAPABILITIES: Final[Mapping[str, Capability]] = {api: Capability(called, since) for api, since, called in _cells(_ROWS)}
 """Name of an API -> what it is for."""
 
 

@@ -407,14 +407,16 @@ def capabilities(
     everything: Annotated[bool, Argument("Also list APIs that no logctl command uses.", option="--all")] = False,
 ) -> View:
     """Show which APIs the cluster supports, and which logctl commands need each API."""
+    from logctl.admin.catalogue.needed_apis import commands_by_api
     from logctl.client.capabilities import ask_each, offers, served
 
     metadata = session.cluster.refresh(session.deadline)
     gathered = ask_each(session.cluster, session.deadline)
-    found = offers(served(gathered.answers))
-    chosen = [one for one in found if (everything or one.capability.commands) and (one.lacked_by or not lacking)]
+    found, commands = offers(served(gathered.answers)), commands_by_api()
+    chosen = [one for one in found if (everything or one.api in commands) and (one.lacked_by or not lacking)]
     failures = {f"broker {node}": error for node, error in gathered.missing.items()}
-    return CAPABILITIES.view([capability_item(one) for one in chosen], failures, cluster_id=metadata.cluster_id)
+    items = [capability_item(offer, commands.get(offer.api, [])) for offer in chosen]
+    return CAPABILITIES.view(items, failures, cluster_id=metadata.cluster_id)
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -251,7 +251,7 @@ CAPABILITIES = Listing(
 )
 
 
-def capability_item(one: Offer) -> CapabilityItem:
+def capability_item(one: Offer, commands: list[str]) -> CapabilityItem:
     lowest, highest = one.versions or (None, None)
     return {
         "name": one.api,
@@ -262,7 +262,7 @@ def capability_item(one: Offer) -> CapabilityItem:
         "lowest": lowest,
         "highest": highest,
         "lacked_by": list(one.lacked_by),
-        "commands": list(one.capability.commands),
+        "commands": commands,
         "sentence": one.sentence,
     }
 
