@@ -95,6 +95,30 @@ rows. The message always goes to stderr as well.
 | `stale` | 9 | `StalePlan` | the cluster changed since the preview |
 | `cancelled` | 130 | `Cancelled` | the work was cancelled; Ctrl-C prints no failure document |
 
+## Tracing requests
+
+`--trace` prints a line to stderr when a connection attempt, TLS handshake, login or request ends. The line has the time
+in UTC, the broker's address, the API and its version, the duration, and any error, also of single topics or partitions.
+It never has a body or a secret. This is a part of `logctl topic describe absent --trace`:
+
+```text
+trace: 09:14:03.112Z 127.0.0.1:9092 connect 0.4 ms ok
+trace: 09:14:03.115Z 127.0.0.1:9092 ApiVersions v3 2.1 ms ok
+trace: 09:14:03.119Z 127.0.0.1:9092 Metadata v13 1.8 ms error: UNKNOWN_TOPIC_OR_PARTITION
+```
+
+Requests to a schema registry, Kafka Connect or Flink show their method and path. SSH commands and requests to object
+stores, identity providers and metrics ports are not traced, nor are the requests of a node or a JVM that logctl starts.
+
+| Command | `--trace` |
+| --- | --- |
+| a service, such as `mirror run` | works in the foreground and with `--systemd-unit`; refused with `--detach` |
+| `dash` | refused; use `dash observe` |
+| `connector describe` | also shows the stack traces of failed tasks |
+| Apache's scripts that take `--bootstrap-server` | works |
+
+Python programs get the same lines from a [logger](../guides/python.md#trace-requests).
+
 ## Durations and times
 
 A duration is written `500ms`, `30s`, `5m`, `1d 12h`, `2 weeks` or `PT1H`. The unit `M` is refused, because it could
@@ -149,7 +173,7 @@ and a running mirror |
 _COMMON_OPTIONS = """\
 ## Common options
 
-Every command that connects to a cluster has the first five, every listing those about output, and every change those
+Every command that connects to a cluster has the first six, every listing those about output, and every change those
 about confirmation and plans. Exceptions are described with the command.
 
 """

@@ -13,11 +13,23 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.tables import cells, drawn
 from logctl.admin.listings.text import neutral_text
 from logctl.common.errors import LogctlError, PartialFailure, UsageError
+from logctl.common.trace import Tracer, tracers
 
 OnProgress = Callable[[str], object]
 
 _LOGGER: Final = logging.getLogger("logctl.api")
 _LOGGER.addHandler(logging.NullHandler())  # without a handler, Python prints warnings to stderr
+_TRACE_LOGGER: Final = _LOGGER.getChild("trace")
+_TRACER: Final = Tracer(
+    lambda line, fields: _TRACE_LOGGER.debug("%s", neutral_text(line), extra=fields),
+    lambda: _TRACE_LOGGER.isEnabledFor(logging.DEBUG),
+)
+
+
+def trace_to_logger() -> None:
+    """Send the trace of this process's further connections to the logger `logctl.api.trace`."""
+    if _TRACER not in tracers:
+        tracers.append(_TRACER)
 
 
 class Messages:

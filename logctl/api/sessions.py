@@ -14,7 +14,7 @@ from typing import Final
 
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
-from logctl.api.messages import Messages, hints_in_tracebacks, refuse_prompt
+from logctl.api.messages import Messages, hints_in_tracebacks, refuse_prompt, trace_to_logger
 from logctl.client.connection.client import Client
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, DeadlineExceeded, Unreachable, UsageError
@@ -26,6 +26,7 @@ class Sessions:
     """The sessions of one connection. The context and its secrets are read once."""
 
     def __init__(self, target: ClusterTarget, timeout_s: float) -> None:
+        trace_to_logger()
         self.target = target
         self.settings = resolve_connection(target._replace(broker_optional=True), refuse_prompt, timeout_s)
         self.closed = threading.Event()

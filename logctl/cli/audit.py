@@ -83,7 +83,7 @@ SHOWN = Listing(
 )
 
 
-@local_listing(LISTED)
+@local_listing(LISTED, connects=True)
 def list_command(
     session: None,
     place: typer.Context,
@@ -133,7 +133,7 @@ def list_command(
     return LISTED.view(items, **_of_journal(history))._replace(columns=columns)
 
 
-@local_listing(SHOWN)
+@local_listing(SHOWN, connects=True)
 def show_command(
     session: None,
     place: typer.Context,

@@ -85,6 +85,12 @@ def register(app: typer.Typer) -> None:
     app.command("dash")(dash_command)
 
 
+def _refuse_trace(is_given: bool) -> None:
+    if is_given:
+        hint = "trace the dashboard's reads with `logctl dash observe --record FILE --trace`"
+        raise UsageError("the dashboard cannot print a trace, because it fills the terminal", hint)
+
+
 def dash_command(
     context: Context = None,
     bootstrap: Bootstrap = None,
@@ -105,6 +111,7 @@ def dash_command(
     registry: Registry = None,
     connect: Connect = None,
     schema: Schema = None,
+    trace: Annotated[bool, typer.Option("--trace", hidden=True, callback=_refuse_trace)] = False,
 ) -> None:
     """Monitor and manage the cluster in a full-screen terminal dashboard.
 

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from logctl.cli.dash import Bootstrap, CommandConfig, Context
+from logctl.cli.shell.command import traced_if
 from logctl.cli.shell.exits import Exit
+from logctl.cli.shell.options import Trace
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
 from logctl.common.durations import parse_duration_s
@@ -46,6 +48,7 @@ def observe_command(
         str | None,
         typer.Option("--for", metavar="DURATION", help="How long to record dashboard data. Default: until Ctrl-C."),
     ] = None,
+    trace: Trace = False,
 ) -> int:
     """Record the dashboard's data about a cluster to a file, without opening the dashboard.
 
@@ -67,14 +70,15 @@ def observe_command(
     target = chosen_target(bootstrap, context, command_config)
     cluster = ShownCluster(target, resolve_connection(target, ask_unseen), read_only=True)
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
-    observer = ClusterObserver(cluster, record, every_s)
-    try:
-        _wait(observer, length_s)
-    except KeyboardInterrupt:
-        pass  # the usual end
-    finally:
-        observer.close()
-        signal.signal(signal.SIGTERM, before)
+    with traced_if(trace):
+        observer = ClusterObserver(cluster, record, every_s)
+        try:
+            _wait(observer, length_s)
+        except KeyboardInterrupt:
+            pass  # the usual end
+        finally:
+            observer.close()
+            signal.signal(signal.SIGTERM, before)
     note(observer.recorder.summary)
     if (error := observer.recorder.failure or observer.error) is not None:
         raise error

@@ -302,7 +302,7 @@ def rehearse(
         )
 
 
-@local_listing(RUNS)
+@local_listing(RUNS, connects=True)
 def history(
     session: None,
     place: typer.Context,

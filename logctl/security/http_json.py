@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import select
 import ssl
+import time
 import urllib.request
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
@@ -16,6 +17,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.trace import trace_event
 from logctl.security.route import DIRECT, Route
 
 _RESPONSE_BYTES_MAX: Final = 256 << 20
@@ -62,6 +64,28 @@ class JsonResponse(NamedTuple):
 
 class _NotSent(Exception):
     """No connection was made, so another URL may get the request."""
+
+
+class _TracedOperation:
+    """Reports a block to the trace, with its exception or its HTTP `status`. The URL's login is left out."""
+
+    def __init__(self, url: str, operation: str, deadline: TimeLimit) -> None:
+        self.status = 0
+        self._url = url
+        self._operation = operation
+        self._deadline = deadline
+        self._began_s = time.monotonic()
+
+    def __enter__(self) -> _TracedOperation:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if error is None:
+            reason = f"HTTP {self.status}" if self.status >= 300 else None
+        else:
+            reason = _failure_text(error, self._deadline) if isinstance(error, Exception) else "interrupted"
+        scheme, _, rest = self._url.partition("://")
+        trace_event(f"{scheme}://{rest.rpartition('@')[2]}", self._operation, self._began_s, reason)
 
 
 class JsonService:
@@ -125,7 +149,9 @@ class JsonService:
             share = 1 / (len(pending) + 1)
             try:
                 connection = self._connection or self._connect(url, deadline.left_s * share, deadline)
-                answer = connection.exchange(method, path, data, all_headers, deadline, share if repeatable else 1.0)
+                with _TracedOperation(url, f"{method} {path.partition('?')[0]}", deadline) as traced:
+                    answer = connection.exchange(method, path, data, all_headers, deadline, share if repeatable else 1)
+                    traced.status = answer[0]
             except (_NotSent, OSError, HTTPException) as error:
                 self.close()
                 reason = _failure_text(error, deadline)
@@ -157,7 +183,8 @@ class JsonService:
         try:
             if timeout_s <= 0:
                 raise TimeoutError
-            self._connection = HttpConnection(url, self._tls, timeout_s, self._route)
+            with _TracedOperation(url, "connect", deadline):
+                self._connection = HttpConnection(url, self._tls, timeout_s, self._route)
         except (OSError, HTTPException, ValueError) as error:
             raise _NotSent(_failure_text(error, deadline)) from error
         return self._connection

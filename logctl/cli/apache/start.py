@@ -94,6 +94,11 @@ def run_script(words: Sequence[str]) -> int:
 
 
 def _run(module: ScriptModule, words: Sequence[str]) -> int:
+    if "--trace" in words and "bootstrap-server" in table_of(module.OPTIONS):
+        from logctl.cli.shell.tracing import tracing
+
+        with tracing():  # outside the table, where the option would make Apache's abbreviation --tra ambiguous
+            return _run(module, [word for word in words if word != "--trace"])
     failed: Callable[[LogctlError], int] = getattr(module, "failed", print_failure)
     try:
         table, commands = table_of(module.OPTIONS), getattr(module, "COMMANDS", None)

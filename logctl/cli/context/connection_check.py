@@ -60,7 +60,7 @@ TESTED: Final = Listing(
 )
 
 
-@local_listing(TESTED)
+@local_listing(TESTED, connects=True)
 def try_command(
     _: None,
     name: MaybeName = None,

@@ -178,7 +178,8 @@ def _refuse_options_of_node_ids(options: StartingOptions, source: str, detach: b
         raise UsageError(
             f"`logctl node start {source}` does not accept options that connect to a cluster (such as -b and -C) or "
             "control a change (such as --dry-run)",
-            f"with {source}, leave out the options that connect to a cluster (-b, -C) or control a change (--dry-run)",
+            f"with {source}, leave out the options that connect to a cluster (-b, -C, --trace) or control a change "
+            "(--dry-run)",
         )
     if detach:
         raise UsageError(

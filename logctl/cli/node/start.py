@@ -25,7 +25,7 @@ def start_local(options: StartingOptions, nodes: Sequence[str], data: Path | Non
     node_ids = _ids_of_machines(options, nodes, data) if has_names else list(map(int, nodes))
     names_cluster = has_names or not options.typed.isdisjoint(_CLUSTER_FLAGS)
     folder = data.absolute() if data else None if names_cluster else _default_folder(node_ids)
-    if folder is not None and len(node_ids) == 1 and not options.typed:
+    if folder is not None and len(node_ids) == 1 and options.typed <= {"trace"}:
         node = next((node for node in local_nodes.nodes_in(folder) if node.node_id == node_ids[0]), None)
         if node is None or ((data or flags.log_format or not flags.detach) and not local_nodes.is_suspended(node)):
             flags = flags._replace(node_id=node_ids[0], timeout_s=parse_timeout_s(options.common.timeout))

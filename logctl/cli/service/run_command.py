@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
 
-from logctl.cli.shell.command import CONNECTION_FLAGS, Command, Flags, target_of, with_flags
+from logctl.cli.shell.command import CONNECTION_FLAGS, TRACE_FLAG, Command, Flags, target_of, with_flags
 from logctl.cli.shell.output import note, warn, write
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, LogctlError, UsageError
@@ -162,7 +162,7 @@ def service_command_with_own_clusters(
 ) -> Callable[[Callable[..., PreparedService]], Command]:
     """For a service whose own options name its clusters, in place of the connection flags:
     (ServiceLaunch, ...) -> PreparedService. A command that has done its work without a service raises typer.Exit."""
-    flags = {name: flag for name, flag in _FLAGS.items() if name not in CONNECTION_FLAGS}
+    flags = {name: flag for name, flag in _FLAGS.items() if name not in CONNECTION_FLAGS} | TRACE_FLAG
     flags["timeout"] = Annotated[str, typer.Option("--timeout", metavar="DURATION", help=timeout_help)], "60s"
 
     def decorate(command: Callable[..., PreparedService]) -> Command:
@@ -197,6 +197,8 @@ def _check(common: dict[str, Any]) -> None:
         raise UsageError(f"--log-format must be text or json, not {common['log_format']!r}")
     if common["detach"] and common["systemd_unit"]:
         raise UsageError("--systemd-unit cannot be combined with --detach: systemd runs the service in the foreground")
+    if common["detach"] and common["trace"]:
+        raise UsageError("--trace cannot be combined with --detach", "to trace the service, run it in the foreground")
     if common["name"] is not None:
         service_folder(common["name"])
     _metrics_address(common)

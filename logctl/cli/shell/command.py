@@ -7,6 +7,7 @@ the session, the others are its own. A decorator here gives Typer a function who
 and which does around the command what all commands of its kind do:
 
     cluster_command  -b -C --command-config -X --timeout         the command prints for itself
+                     --trace
     streaming        the same, with --timeout for each request   the command reads or writes any number of records
     reading          those, -o --columns --sort --no-headers     the command returns a View, which is shown
                      --schema
@@ -27,6 +28,7 @@ import inspect
 import os
 import sys
 from collections.abc import Callable, Collection
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
@@ -51,12 +53,14 @@ Command = Callable[..., Any]
 Flags = dict[str, tuple[Any, Any]]
 """Name of a parameter -> its annotation and its default."""
 
+TRACE_FLAG: Final[Flags] = {"trace": (options.Trace, False)}
 CONNECTION_FLAGS: Final[Flags] = {
     "bootstrap": (options.Bootstrap, None),
     "context": (options.ContextName, None),
     "command_config": (options.CommandConfig, None),
     "properties": (options.Properties, None),
     "timeout": (options.Timeout, options.DEFAULT_TIMEOUT),
+    **TRACE_FLAG,
 }
 _RECORD_TIMEOUT: Final[Flags] = {"timeout": (options.RecordTimeout, options.DEFAULT_TIMEOUT)}
 _NAMING_CLUSTER: Final = {
@@ -168,8 +172,9 @@ def _listing(
     return decorated
 
 
-def local_listing(listing: Listing) -> Callable[[Callable[..., View]], Command]:
-    """Decorate a command that lists local data: (None, ...) -> View of `listing`."""
+def local_listing(listing: Listing, *, connects: bool = False) -> Callable[[Callable[..., View]], Command]:
+    """Decorate a command that lists local data: (None, ...) -> View of `listing`. `connects`: the command may open a
+    session of its own, and so has --trace."""
 
     def decorate(command: Callable[..., View]) -> Command:
         def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
@@ -181,7 +186,7 @@ def local_listing(listing: Listing) -> Callable[[Callable[..., View]], Command]:
             output.finish(view.errors)
             return view.code
 
-        decorated = with_flags(command, _SHOWING, run)
+        decorated = with_flags(command, _SHOWING | TRACE_FLAG if connects else _SHOWING, run)
         decorated.listing = listing  # type: ignore[attr-defined]
         return decorated
 
@@ -320,6 +325,8 @@ def with_flags(
             text = f"{to_names[0].upper()}{to_names[1:]}: a context, or HOST:PORT,... Use instead of -C or -b."
             flags = {"to_cluster": _text_flag("--to", "CLUSTER", text), **flags}
     own = list(inspect.signature(command).parameters.values())[1:]
+    if any(parameter.name == "trace" for parameter in own):  # `connector describe --trace` also shows stack traces
+        flags = {name: flag for name, flag in flags.items() if name != "trace"}
     # Typer asks for evaluated annotations; those of the session and of the answer exist for type checkers alone.
     annotations = {
         parameter.name: eval(parameter.annotation, command.__globals__)
@@ -334,7 +341,8 @@ def with_flags(
         common = {name: given.pop(name) for name in flags}
         has_topic = given.get("topic") is not None or bool(common.get("plan_file"))
         broker_optional = not needs_broker(name or noun, has_topic=has_topic)
-        return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
+        with traced_if(bool((common | given).get("trace"))):
+            return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__
     parameters = [parameter.replace(kind=_KEYWORD) for parameter in own] + added
@@ -346,6 +354,15 @@ def with_flags(
 
 
 _KEYWORD: Final = inspect.Parameter.KEYWORD_ONLY
+
+
+def traced_if(trace: bool) -> AbstractContextManager[None]:
+    """Return the context in which a command runs, given the value of --trace."""
+    if not trace:
+        return nullcontext()
+    from logctl.cli.shell.tracing import tracing
+
+    return tracing()
 
 
 def _text_flag(flag: str, metavar: str, text: str) -> tuple[Any, None]:

@@ -68,6 +68,9 @@ RequestTimeout = Annotated[
         "(not the whole SELECT): 30s, 2m.",
     ),
 ]
+Trace = Annotated[
+    bool, typer.Option("--trace", help="Print each connection, login and request to stderr, without its content.")
+]
 Output = Annotated[Format, typer.Option("-o", "--output", help="Output format.")]
 NoHeaders = Annotated[bool, typer.Option("--no-headers", help="Do not print column headers.")]
 Yes = Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")]

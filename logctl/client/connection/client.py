@@ -18,6 +18,7 @@ from logctl.client.connection.cluster_identity import ExpectedCluster, OtherClus
 from logctl.client.connection.link import Address, Link, State
 from logctl.client.deadline import LOOK_AGAIN_S, Deadline, this_thread
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.trace import tracers
 from logctl.security.channel import Access, Secured
 from logctl.security.route import Route, TunnelDown
 from logctl.wire.schema import Message, RequestMessage, ResponseT, Versions
@@ -281,7 +282,7 @@ class Client:
             link.notice_end()
         if link is None or link.state is State.CLOSED:
             expected = [cluster for cluster in (self.fallback.get(address), self.expected_cluster) if cluster]
-            before, link = link, Link(address, self._client_id, self._access, self._traffic, expected)
+            before, link = link, _link_class()(address, self._client_id, self._access, self._traffic, expected)
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
                 link.inherit(before)
@@ -429,6 +430,14 @@ def refuse_credentials(text: str) -> None:
             "the address of a broker must not contain a user name or a password",
             "give the broker's address as HOST:PORT, and store the login in a context with `logctl context add`",
         )
+
+
+def _link_class() -> type[Link]:
+    if not tracers:
+        return Link
+    from logctl.client.connection.traced_link import TracedLink
+
+    return TracedLink
 
 
 def parse_addresses(text: str) -> list[Address]:
