@@ -80,7 +80,7 @@ EXCUSED = {
     "dash": "it needs a terminal: tests/integration/tui",
     "dash observe": "it writes a file: tests/integration/cli/test_observe.py",
     **dict.fromkeys(
-        ("context list", "context show", "context use", "context remove"),
+        ("context list", "context show", "context use", "context set", "context unset", "context remove"),
         OF_THIS_MACHINE + "tests/unit/cli/test_context.py",
     ),
 }

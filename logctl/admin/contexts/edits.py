@@ -115,7 +115,7 @@ def _field_named(word: str) -> str:
     """Return the field for the name of an option, or for its name in the file."""
     field = _FIELDS.get("colour" if word == "color" else word, word)
     if field not in _FIELDS.values():
-        hint = f"choose from {', '.join(_FIELDS)}; or use -X NAME or --map-address ADVERTISED"
+        hint = f"choose from {', '.join(_FIELDS)}; or use -X NAME or --unmap-address ADVERTISED"
         raise UsageError(f"{word!r} is not a field that can be unset", hint)
     return field
 

@@ -165,7 +165,7 @@ def unset_command(
     ] = None,
     addresses: Annotated[
         list[str] | None,
-        typer.Option("--map-address", metavar="ADVERTISED", help="An address to stop mapping. May be repeated."),
+        typer.Option("--unmap-address", metavar="ADVERTISED", help="An address to stop mapping. May be repeated."),
     ] = None,
 ) -> None:
     """Remove fields, client properties or address mappings from a context.

@@ -42,7 +42,7 @@ def edit(line):
         ("set prod -X sasl.password=env:P", {"properties": {**PROD.properties, "sasl.password": "env:P"}}, "-> env:P"),
         ("unset prod guard cluster-id", {"guard": "none", "cluster_id": None}, "cluster-id: id -> (not set)"),
         ("unset prod proxy", {"proxy": None, "proxy_password": None}, "proxy-password:"),
-        ("unset prod --map-address a", {"address_map": {"c": "d"}}, "map-address a: b ->"),
+        ("unset prod --unmap-address a", {"address_map": {"c": "d"}}, "map-address a: b ->"),
         ("unset prod -X sasl.mechanism -X sasl.password -X connect.url", {"properties": {}}, "PLAIN ->"),
     ],
 )
@@ -67,7 +67,7 @@ def test_only_what_is_named_changes(line, fields, printed):
         "unset prod nodes",
         "unset prod guard -X client.id",
         "unset prod -X sasl.password=canary",
-        "unset prod --map-address x",
+        "unset prod --unmap-address x",
         "unset prod bootstrap-server -X connect.url",
     ],
 )
