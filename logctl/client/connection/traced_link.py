@@ -19,6 +19,7 @@ from logctl.wire.connection import CorrelatedResponse, PendingRequest, expects_r
 from logctl.wire.schema import Message, Struct
 
 _CONNECT: Final = "connect"
+_GIVEN_UP: Final = "timed out or cancelled"
 _HANDSHAKE: Final = "TLS handshake"
 
 
@@ -61,7 +62,7 @@ class TracedLink(Link):
             trace_event(str(self.address), call.name, began_s, "not sent: the broker offers no common version")
         elif not expects_response(call.request):
             version = self._conversation.version_for(call.request.api_key, call.max_version)
-            error = self._reason(call.error) if call.error else None
+            error = _reason(call.error) if call.error else None
             trace_event(str(self.address), f"{call.name} (acks=0)", began_s, error, version)
 
     def _write(self, parts: list[Any]) -> None:
@@ -80,11 +81,11 @@ class TracedLink(Link):
         super()._reconnect(delay_s)
 
     def close(self) -> None:
-        self._end_all("timed out" if self._given_up else "no answer before logctl closed the connection")
+        self._end_all(_GIVEN_UP if self._given_up else "no answer before logctl closed the connection")
         super().close()
 
     def _close(self, failure: LogctlError) -> None:
-        self._end_all(self._reason(failure))
+        self._end_all(_reason(failure))
         super()._close(failure)
 
     def _begin_phase(self, phase: str) -> None:
@@ -99,7 +100,7 @@ class TracedLink(Link):
         """Report the oldest pending request. A call that has already failed was answered too late, or never."""
         pending, began_s = self._unanswered.popleft()
         if pending.context is not None and pending.context.error is not None:
-            error = "timed out"
+            error = _GIVEN_UP
         trace_event(str(self.address), API[pending.request.api_key].name, began_s, error, pending.version)
 
     def _end_all(self, error: str) -> None:
@@ -107,9 +108,10 @@ class TracedLink(Link):
             self._end_request(error)
         self._end_phase(error)
 
-    def _reason(self, failure: LogctlError) -> str:
-        """Prefer the error's name: a broker's own message may quote the request."""
-        return failure.kafka_name or failure.message.removeprefix(f"{self.address}: ")
+
+def _reason(failure: LogctlError) -> str:
+    """Return the error's name if it has one, because a broker's own message may quote the request."""
+    return failure.kafka_name or failure.message
 
 
 def _error_names(response: Struct) -> str | None:

@@ -70,7 +70,8 @@ def test_an_error_inside_a_response_is_named(cluster):
 
 
 def test_a_refused_connection_is_named():
-    assert ("connect", "connection refused") in traced(f"topic list -b 127.0.0.1:{free_port()} --timeout 1s")
+    address = f"127.0.0.1:{free_port()}"
+    assert ("connect", f"{address}: connection refused") in traced(f"topic list -b {address} --timeout 1s")
 
 
 def test_an_unanswered_request_is_named_once(cluster, capsys):
@@ -79,7 +80,7 @@ def test_an_unanswered_request_is_named_once(cluster, capsys):
         cluster.answer("Metadata", lambda *_: SILENCE)
         with pytest.raises(DeadlineExceeded):
             client.ask(address, MetadataRequest(topics=[]), Deadline(0.1))
-    assert events(capsys.readouterr().err)[2:] == [("Metadata", "timed out")]
+    assert events(capsys.readouterr().err)[2:] == [("Metadata", "timed out or cancelled")]
 
 
 @pytest.mark.parametrize(
