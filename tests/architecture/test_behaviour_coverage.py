@@ -77,10 +77,11 @@ EXCUSED = {
     "tls init": OF_THIS_MACHINE + "tests/unit/cli/test_tls.py",
     "tls list": OF_THIS_MACHINE + "tests/unit/cli/test_tls.py",
     "apache link": OF_THIS_MACHINE + "tests/integration/cli/test_apache_scripts.py",
+    **dict.fromkeys(("context set", "context unset"), OF_THIS_MACHINE + "tests/unit/cli/test_context_edits.py"),
     "dash": "it needs a terminal: tests/integration/tui",
     "dash observe": "it writes a file: tests/integration/cli/test_observe.py",
     **dict.fromkeys(
-        ("context list", "context show", "context use", "context set", "context unset", "context remove"),
+        ("context list", "context show", "context use", "context remove"),
         OF_THIS_MACHINE + "tests/unit/cli/test_context.py",
     ),
 }
