@@ -6,10 +6,10 @@ from typing import Any, Final
 
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, changes
+from logctl.admin.expressions.parameters import ITEM_TYPES, TYPES
 from logctl.admin.health.checks import CHECKS
 from logctl.admin.playbooks.facts import ORDERS
 from logctl.admin.playbooks.model import CONTINUE, QUERY_FIELDS, ROLLBACK, STOP
-from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES
 from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, arguments_by_name
 from logctl.admin.playbooks.retries import MOST_RETRIES
 

@@ -16,7 +16,7 @@ from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.consequences import with_consequences
 from logctl.admin.playbooks.edits import is_edited, recorded_playbook, reloaded_playbook
 from logctl.admin.playbooks.listings import ListedPlaybook, PlaybookRunItem, run_item
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.model import values_of
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.rollback import plan_rollback
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun

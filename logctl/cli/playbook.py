@@ -131,7 +131,7 @@ def lint(
     Example:
       logctl playbook lint restart.yaml
     """
-    from logctl.admin.playbooks.fields import InvalidPlaybook
+    from logctl.admin.expressions.fields import InvalidPlaybook
     from logctl.admin.playbooks.reader import read_file
 
     wrong = 0
@@ -335,7 +335,8 @@ def _open(name: str | None) -> Playbook:
 
 def _values(playbook: Playbook, pairs: list[str] | None) -> dict[str, Any]:
     """The parameters; those that are missing are asked for at a terminal."""
-    from logctl.admin.playbooks.parameters import given_pairs, values_of
+    from logctl.admin.expressions.parameters import given_pairs
+    from logctl.admin.playbooks.model import values_of
     from logctl.cli.shell.playbook_run import asked
 
     given = given_pairs(pairs or [])
@@ -362,8 +363,8 @@ def _recorded_values(
     playbook: Playbook, record: PlaybookRecord, pairs: list[str] | None, *, for_rollback: bool = False
 ) -> dict[str, Any]:
     """The parameters of an earlier run. Its secrets are not in the journal: they are given or asked for again."""
+    from logctl.admin.expressions.parameters import given_pairs
     from logctl.admin.playbooks.launch import recorded_values
-    from logctl.admin.playbooks.parameters import given_pairs
     from logctl.cli.shell.playbook_run import asked
 
     return recorded_values(playbook, record, given_pairs(pairs or []), asked, for_rollback=for_rollback)

@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.slow, IN_ONE_WORKER]
 
 FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",
-    "admin/playbooks/expressions.py:_syntax": "the CEL library",
+    "admin/expressions/expressions.py:_syntax": "the CEL library",
     "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
     "admin/contexts/ssh/connection.py:_unreachable": "paramiko",
     "security/proxy_tunnel.py:connect": "python-socks",

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from logctl.admin.expressions.parameters import TYPES
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED, fields_of
-from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import STEP_KINDS, read_file
 from logctl.admin.wording import first_paragraph

@@ -7,7 +7,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl.admin.playbooks.fields import root
+from logctl.admin.expressions.fields import root
 from logctl.admin.playbooks.listings import ListedPlaybook
 from logctl.admin.playbooks.places import ENDINGS, PlaybookFile, files
 from logctl.admin.wording import first_paragraph

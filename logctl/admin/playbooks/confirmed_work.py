@@ -13,7 +13,7 @@ from typing import Final
 
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.risk import Risk
-from logctl.admin.playbooks.expressions import shown
+from logctl.admin.expressions.expressions import shown
 from logctl.admin.playbooks.model import ChangeStep
 from logctl.admin.playbooks.planning import PlannedStep
 from logctl.admin.rules.affected import affected_by_step

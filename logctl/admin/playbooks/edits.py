@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.expressions.expressions import Expression
 from logctl.admin.playbooks.model import LoopStep, Playbook, PlaybookStep
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.runs import PlaybookRecord

@@ -12,9 +12,9 @@ from functools import cache
 from types import GenericAlias, NoneType, UnionType
 from typing import Any, Final, NamedTuple, Union, get_args, get_origin, get_type_hints, is_typeddict
 
+from logctl.admin.expressions.tokens import MACROS, closing, tokens_of
 from logctl.admin.playbooks.facts import FACTS, MachineFacts
 from logctl.admin.playbooks.model import MACHINE
-from logctl.admin.playbooks.tokens import MACROS, closing, tokens_of
 
 _LITERAL_INDEX: Final = re.compile(r"""\[[rR]?('{3}|"{3}|['"])([^'"\\]+)\1\]""")
 

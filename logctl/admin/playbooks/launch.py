@@ -8,9 +8,9 @@ from typing import Any
 from logctl.admin.changes.history import RUNNING, UNDONE
 from logctl.admin.changes.recorded_clusters import refuse_other_cluster
 from logctl.admin.contexts.session import Session
+from logctl.admin.expressions.parameters import SECRET, PlaybookParameter
 from logctl.admin.playbooks.consequences import with_consequences
-from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter, has_undo_steps
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.model import Playbook, has_undo_steps, values_of
 from logctl.admin.playbooks.planning import PlaybookPlan, PlaybookPlanner, refuse_other_context
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.runs import PlaybookRecord

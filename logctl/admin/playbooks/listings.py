@@ -10,7 +10,8 @@ from logctl.admin.listings.listing import Listing
 from logctl.admin.listings.setting_values import with_units
 
 if TYPE_CHECKING:
-    from logctl.admin.playbooks.model import Playbook, PlaybookParameter
+    from logctl.admin.expressions.parameters import PlaybookParameter
+    from logctl.admin.playbooks.model import Playbook
     from logctl.admin.playbooks.planning import PlannedStep
     from logctl.admin.playbooks.runs import PlaybookRecord, PlaybookStepRecord
 

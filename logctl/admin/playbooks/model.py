@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
-from logctl.admin.playbooks.expressions import Expression, Template
+from logctl.admin.expressions.expressions import Expression, Template
+from logctl.admin.expressions.parameters import PlaybookParameter, parameter_values
 from logctl.admin.plugins import plugins
 from logctl.admin.wording import first_paragraph
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -21,22 +23,6 @@ ROWS: Final = "rows"
 MACHINE: Final = "machine"
 ITEM: Final = "item"
 RETRY_DELAY_S: Final = 5.0
-SECRET: Final = "secret"
-"""The type of parameters that are neither shown nor kept."""
-
-
-class PlaybookParameter(NamedTuple):
-    """What an operator may say. `type`: one of `parameters.TYPES`. Without a `default` it must be given. `check`: a
-    condition on `value`, and on the parameters above it. `items`: the type of a list's entries."""
-
-    name: str
-    type: str
-    description: str
-    default: Any = None
-    required: bool = True
-    choices: tuple[Any, ...] = ()
-    check: Expression | None = None
-    items: str = "text"
 
 
 class ChangeStep(NamedTuple):
@@ -194,3 +180,13 @@ class Playbook(NamedTuple):
     @property
     def summary(self) -> str:
         return first_paragraph(self.description)
+
+
+def values_of(playbook: Playbook, given: Mapping[str, Any]) -> dict[str, Any]:
+    """All parameters with their values. Raises UsageError for one that is unknown, missing or not as it must be."""
+    known = [one.name for one in playbook.parameters]
+    for name in given:
+        if name not in known:
+            there = f"valid parameters: {', '.join(known)}" if known else "the playbook has no parameters"
+            raise UsageError(f"playbook {playbook.name} has no parameter {name!r}", there)
+    return parameter_values("playbook", playbook.name, playbook.parameters, given)

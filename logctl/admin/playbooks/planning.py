@@ -24,8 +24,9 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.contexts.session import Session
+from logctl.admin.expressions.expressions import FaultyExpression, names_in, shown
+from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.listings.units import duration_text
-from logctl.admin.playbooks.expressions import FaultyExpression, names_in, shown
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ITEM,
@@ -48,7 +49,6 @@ from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
-from logctl.admin.playbooks.shapes import shape_of_entries
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.runner import with_saved_deletions

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -27,19 +27,22 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
 from logctl.admin.command_nesting import unnested
+from logctl.admin.expressions.comparisons import check_comparisons
+from logctl.admin.expressions.expressions import Expression, Template, expression, names_in, template
+from logctl.admin.expressions.fields import FaultList, PlaybookField, root
+from logctl.admin.expressions.parameters import SECRET, PlaybookParameter, parameter_shape
+from logctl.admin.expressions.reader import VARIABLE, read_parameter, refuse_undefined
+from logctl.admin.expressions.secret_values import SECRET_PLACES
+from logctl.admin.expressions.shapes import ANY_KEY, Shape, entry_shape, shape_of_hint, shape_of_value
 from logctl.admin.health.checks import CHECKS
-from logctl.admin.playbooks.comparisons import check_comparisons
-from logctl.admin.playbooks.expressions import Expression, Template, expression, names_in, template
 from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED
 from logctl.admin.playbooks.field_paths import FACT_TYPES, Types, entry_type, item_type, unknown_fields
-from logctl.admin.playbooks.fields import FaultList, PlaybookField, root
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ITEM,
     QUERY_FIELDS,
     ROLLBACK,
     ROWS,
-    SECRET,
     STOP,
     UNCHANGED,
     ApprovalStep,
@@ -48,7 +51,6 @@ from logctl.admin.playbooks.model import (
     LoopStep,
     PauseStep,
     Playbook,
-    PlaybookParameter,
     PlaybookStep,
     QueryReader,
     RemoteStep,
@@ -56,10 +58,7 @@ from logctl.admin.playbooks.model import (
     StepKind,
     TellStep,
 )
-from logctl.admin.playbooks.parameters import ITEM_TYPES, TYPES, converted, parameter_shape
 from logctl.admin.playbooks.retries import read_retries
-from logctl.admin.playbooks.secret_values import SECRET_PLACES
-from logctl.admin.playbooks.shapes import ANY_KEY, Shape, entry_shape, shape_of_hint, shape_of_value
 from logctl.admin.plugins import declaration
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SCRIPT_MAX_BYTES
@@ -67,10 +66,8 @@ from logctl.common.files.text import read_text
 from logctl.common.patterns import refuse_regexes
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
-_VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
 _FOREIGN_TEMPLATE: Final = re.compile(r"\{\{\s*([A-Za-z_][\w.]*)\s*(?:\|[^{}]*)?\}\}")
 _FIELDS: Final = ("name", "description", "parameters", "contexts", "steps")
-_OF_PARAMETER: Final = ("type", "items", "description", "default", "choices", "check")
 _RESERVED: Final = FACTS.keys() - UNRESERVED
 _SAMPLE_RESULTS: Final = {ChangeStep: UNCHANGED, RemoteStep: {ANY_KEY: {"exit_code": 0, "output": ""}}}
 COMMON_FIELDS: Final = ("name", "when", "register", "on_failure", "undo", "gate", "retries", "retry_delay")
@@ -319,54 +316,6 @@ STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
 """The field that says what a step does -> how it is read."""
 
 
-def read_parameter(
-    name: str,
-    given: PlaybookField,
-    before: Collection[PlaybookParameter],
-    reserved: Collection[str] = (),
-    *,
-    checks_fields: bool = True,
-) -> PlaybookParameter:
-    """Read a parameter of a playbook or state file. Its `check` may read the parameters `before`. Raises UsageError."""
-    if not _VARIABLE.fullmatch(name):
-        hint = "use only lowercase letters, digits and _ in a parameter name"
-        given.refuse(f"{name!r} is not a valid parameter name", hint)
-    if name in (*reserved, "value"):
-        given.refuse(f"the parameter name `{name}` is reserved in expressions", "choose another name")
-    fields = given.table(_OF_PARAMETER, "a parameter")
-    for needed in ("type", "description"):
-        if needed not in fields:
-            given.refuse(f"the parameter `{name}` needs the field `{needed}`")
-    kind = fields["type"].one_of(tuple(TYPES))
-    parameter = PlaybookParameter(name, kind, fields["description"].text(), required="default" not in fields)
-    if "items" in fields:
-        if kind != "list":
-            fields["items"].refuse("only a parameter of type `list` can have `items`")
-        parameter = parameter._replace(items=fields["items"].one_of(ITEM_TYPES))
-    for written in ("default", "choices"):
-        if kind == SECRET and written in fields and fields[written].value() is not None:
-            fields[written].refuse(
-                f"a secret parameter cannot have `{written}`: the secret would be written to the audit journal "
-                "with the playbook's text",
-                "remove the field",
-            )
-    if "choices" in fields:
-        choices = tuple(_converted(parameter, one) for one in fields["choices"].each())
-        parameter = parameter._replace(choices=choices)
-    if "check" in fields:
-        shapes = {known.name: parameter_shape(known) for known in (*before, parameter._replace(name="value"))}
-        scope = _Scope(frozenset(shapes), {} if checks_fields else None, shapes=shapes)
-        parameter = parameter._replace(check=_condition(fields["check"], scope))
-    if "default" not in fields or fields["default"].value() is None:
-        return parameter
-    return parameter._replace(default=_converted(parameter, fields["default"]))
-
-
-def _converted(parameter: PlaybookParameter, field: PlaybookField) -> Any:
-    with field.locating_errors():
-        return converted(parameter, field.value(keeps_digits=True))
-
-
 def _loop_source(field: PlaybookField, scope: _Scope) -> tuple[str, Any, type | None]:
     """Return a loop's noun, the list or template that it goes through, and the type of its items."""
     source = _value(field, scope, keeps_digits=False)
@@ -468,12 +417,7 @@ def _condition(field: PlaybookField, scope: _Scope) -> Expression:
 
 
 def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None:
-    for name in sorted(found.names - scope.names - UNRESERVED):
-        known = ", ".join(sorted(scope.names | UNRESERVED))
-        field.refuse(
-            f"`{found.text}` reads the variable `{name}`, which is not defined at this point of the playbook",
-            f"defined names: {known}",
-        )
+    refuse_undefined(found, field, scope.names | UNRESERVED)
     for owner, name, valid in unknown_fields(found.text, scope.types) if scope.types else ():
         near = "".join(f"did you mean `{match}`? " for match in get_close_matches(name, valid, 1))
         of_list = "read the fields of a list's entries with all, exists, filter, map or an index"
@@ -504,7 +448,7 @@ def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str
 
 
 def _variable(field: PlaybookField) -> str:
-    return _matching(field, _VARIABLE, "lowercase letters, digits and _")
+    return _matching(field, VARIABLE, "lowercase letters, digits and _")
 
 
 def _gate(field: PlaybookField) -> tuple[str, ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.admin.playbooks.fields import PlaybookField
+from logctl.admin.expressions.fields import PlaybookField
 from logctl.admin.playbooks.model import (
     RETRY_DELAY_S,
     ChangeStep,

@@ -35,6 +35,8 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.undo import UndoPlan
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
+from logctl.admin.expressions.expressions import shown, shown_lines
+from logctl.admin.expressions.shapes import shape_of_entries
 from logctl.admin.health.checks import find as findings
 from logctl.admin.listings.setting_values import with_units
 from logctl.admin.playbooks.confirmed_work import ConfirmedWork
@@ -50,7 +52,6 @@ from logctl.admin.playbooks.events import (
     PlaybookWaits,
     PlaybookWarns,
 )
-from logctl.admin.playbooks.expressions import shown, shown_lines
 from logctl.admin.playbooks.group_lock import held_by_group, owner_name
 from logctl.admin.playbooks.model import (
     CONTINUE,
@@ -87,7 +88,6 @@ from logctl.admin.playbooks.runs import (
     read_runs,
     taken_up,
 )
-from logctl.admin.playbooks.shapes import shape_of_entries
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.admin.remote.events import RemoteOutput

@@ -10,8 +10,8 @@ from collections.abc import Collection, Iterator, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from logctl.admin.playbooks.expressions import Expression, shown
-from logctl.admin.playbooks.secret_values import evaluate
+from logctl.admin.expressions.expressions import Expression, shown
+from logctl.admin.expressions.secret_values import evaluate
 from logctl.common.errors import OperationFailed
 
 _ENTRIES_SHOWN: Final = 5

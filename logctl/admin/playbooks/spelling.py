@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from logctl.admin.changes.registry import find
-from logctl.admin.playbooks.expressions import Expression, Template
+from logctl.admin.expressions.expressions import Expression, Template
 from logctl.admin.playbooks.model import ChangeStep, Playbook
 from logctl.common.errors import LogctlError, UsageError
 

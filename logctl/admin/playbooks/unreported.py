@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from logctl.admin.playbooks.expressions import Expression, FaultyExpression
+from logctl.admin.expressions.expressions import Expression, FaultyExpression
 
 _REPLICA_FIELD: Final = re.compile(r"""[.'"]\s*(under_replicated|under_min_isr|replicas|isr|replication_factor)\b""")
 

@@ -12,15 +12,15 @@ from typing import Any
 from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import Session
-from logctl.admin.playbooks.expressions import Expression, check_types, expressions_in, filled, names_in, shown
+from logctl.admin.expressions.expressions import Expression, check_types, expressions_in, filled, names_in, shown
+from logctl.admin.expressions.secret_values import SECRET_PLACES, evaluate, secrets_in
+from logctl.admin.expressions.shapes import Shape, shape_of_entries, shape_of_hint, shape_of_value
 from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed, with_configs
 from logctl.admin.playbooks.field_paths import FACT_TYPES
 from logctl.admin.playbooks.model import ITEM, MACHINE, ROWS, ChangeStep, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
-from logctl.admin.playbooks.secret_values import SECRET_PLACES, evaluate, secrets_in
 from logctl.admin.playbooks.seen_values import seen_text
-from logctl.admin.playbooks.shapes import Shape, shape_of_entries, shape_of_hint, shape_of_value
 from logctl.admin.playbooks.unreported import known_truth
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed

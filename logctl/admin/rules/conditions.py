@@ -11,10 +11,10 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.expressions.comparisons import check_comparisons
+from logctl.admin.expressions.expressions import Expression, FaultyExpression, expression
+from logctl.admin.expressions.shapes import ANY_KEY, shape_of_value
 from logctl.admin.listings.setting_values import readable_value
-from logctl.admin.playbooks.comparisons import check_comparisons
-from logctl.admin.playbooks.expressions import Expression, FaultyExpression, expression
-from logctl.admin.playbooks.shapes import ANY_KEY, shape_of_value
 from logctl.common.errors import LogctlError, UsageError
 
 TopicValues = Mapping[str, Any]

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, read_documents
-from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.expressions.expressions import Expression
 from logctl.admin.rules.affected import PROTECTABLE_KINDS
 from logctl.admin.rules.conditions import TopicCondition, check_rule_types, checked_expression
 from logctl.common.errors import LogctlError, UsageError

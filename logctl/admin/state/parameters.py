@@ -11,12 +11,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.documents import Value
-from logctl.admin.playbooks.expressions import Expression, Template, check_types, shown, template
-from logctl.admin.playbooks.fields import PlaybookField
-from logctl.admin.playbooks.model import SECRET, PlaybookParameter
-from logctl.admin.playbooks.parameters import parameter_values
-from logctl.admin.playbooks.reader import read_parameter
-from logctl.admin.playbooks.shapes import shape_of_value
+from logctl.admin.expressions.expressions import Expression, Template, check_types, shown, template
+from logctl.admin.expressions.fields import PlaybookField
+from logctl.admin.expressions.parameters import SECRET, PlaybookParameter, parameter_values
+from logctl.admin.expressions.reader import read_parameter
+from logctl.admin.expressions.shapes import shape_of_value
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.yaml_text import YamlNode
 

@@ -6,10 +6,10 @@ import sys
 from collections.abc import Callable
 from typing import TypeVar
 
+from logctl.admin.expressions.parameters import SECRET, PlaybookParameter
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.account import RunAccount, consequences_text, plan_text
 from logctl.admin.playbooks.events import Events
-from logctl.admin.playbooks.model import SECRET, PlaybookParameter
 from logctl.admin.playbooks.planning import PlaybookPlan
 from logctl.admin.remote.events import RemoteOutput
 from logctl.cli.shell import output

@@ -87,7 +87,7 @@ class PlaybookTask:
     """The parameters of a playbook as the arguments of a change."""
 
     def __init__(self, playbook: Playbook) -> None:
-        from logctl.admin.playbooks.parameters import FORM_TYPES
+        from logctl.admin.expressions.parameters import FORM_TYPES
 
         self._playbook = playbook
         self.name, self.summary = f"playbook {playbook.name}", playbook.summary
@@ -113,7 +113,7 @@ class PlaybookTask:
         return shell_words.join(words)
 
     def maker(self, arguments: Arguments, command: str) -> MakeRun:
-        from logctl.admin.playbooks.parameters import values_of
+        from logctl.admin.playbooks.model import values_of
         from logctl.tui.control.playbook_jobs import PlaybookJobRun
 
         values = values_of(self._playbook, arguments)

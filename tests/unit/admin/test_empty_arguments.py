@@ -11,7 +11,7 @@ from support.command_runner import run_command
 from logctl.admin.acls.rules import check_principal
 from logctl.admin.changes.registry import changes, find, written_operation
 from logctl.admin.configs.input import refer_secrets
-from logctl.admin.playbooks.parameters import TYPES
+from logctl.admin.expressions.parameters import TYPES
 from logctl.admin.state.files import KINDS, load_state
 from logctl.common.errors import UsageError
 from logctl.security.first_users import from_flags

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.playbooks.expressions import Expression, Template, shown
+from logctl.admin.expressions.expressions import Expression, Template, shown
 from logctl.admin.playbooks.model import QueryReader
 from logctl.common.errors import Cancelled, DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.model.ksql.script import is_adhoc, lexemes, split_statements

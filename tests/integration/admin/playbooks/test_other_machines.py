@@ -19,7 +19,7 @@ from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, FrontEnd, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.model import values_of
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.reader import read_file
 from logctl.admin.playbooks.remote_access import machines

@@ -14,7 +14,7 @@ from support.ports import free_port
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.model import values_of
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 

@@ -23,7 +23,7 @@ from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.model import values_of
 from logctl.common.node_description import DESCRIPTION
 from logctl.local import local_nodes
 from logctl.local.reporter import Reporter

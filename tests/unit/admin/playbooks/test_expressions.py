@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.playbooks.expressions import FaultyExpression, expression, shown, shown_lines
+from logctl.admin.expressions.expressions import FaultyExpression, expression, shown, shown_lines
 from logctl.common.errors import OperationFailed
 
 VARIABLES = {"lags": [{"group": "g", "records": 1}], "field": "recrods", "remedy": {"arguments": {}}}

@@ -6,7 +6,7 @@ import pytest
 from unit.admin.playbooks.test_reading import HEAD, faults, read
 
 from logctl.admin.changes.registry import written_operation
-from logctl.admin.playbooks.expressions import expression
+from logctl.admin.expressions.expressions import expression
 from logctl.admin.playbooks.seen_values import seen_text
 from logctl.admin.playbooks.variables import PlaybookVariables, keyed_items
 from logctl.common.errors import OperationFailed

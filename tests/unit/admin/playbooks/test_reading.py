@@ -5,10 +5,9 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.registry import find
+from logctl.admin.expressions.fields import InvalidPlaybook
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
-from logctl.admin.playbooks.fields import InvalidPlaybook
-from logctl.admin.playbooks.model import ChangeStep, CheckStep, LoopStep, Playbook
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.model import ChangeStep, CheckStep, LoopStep, Playbook, values_of
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.common.errors import UsageError
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.playbooks.expressions import template
+from logctl.admin.expressions.expressions import template
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.common.errors import UsageError
 from logctl.services.sql.admin.playbook_check import read_query

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.admin.playbooks.expressions import FaultyExpression, expression
+from logctl.admin.expressions.expressions import FaultyExpression, expression
 from logctl.admin.playbooks.unreported import known_truth
 
 FACTS = {

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.playbooks.expressions import FaultyExpression, expression
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.expressions.expressions import FaultyExpression, expression
+from logctl.admin.playbooks.model import values_of
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.variables import PlaybookVariables
 from logctl.common.errors import UsageError

@@ -1,23 +1,39 @@
-"""The values of a playbook's parameters: from the command line, a form or the defaults, all checked first."""
+"""The values of the parameters of a playbook or state file: given or by default, and all checked first."""
 
 from __future__ import annotations
 
 import json
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.arguments import VALUE_TYPES, ValueType
-from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
-from logctl.admin.playbooks.secret_values import evaluate
-from logctl.admin.playbooks.shapes import Shape, shape_of_hint
+from logctl.admin.expressions.expressions import Expression
+from logctl.admin.expressions.secret_values import evaluate
+from logctl.admin.expressions.shapes import Shape, shape_of_hint
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference, resolve_nonempty
 from logctl.security.secrets import Secret
 
+SECRET: Final = "secret"
+"""The type of parameters that are neither shown nor kept."""
 _NAME: Final = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _text: Final = VALUE_TYPES[str].convert
+
+
+class PlaybookParameter(NamedTuple):
+    """What an operator may say. `type`: one of `parameters.TYPES`. Without a `default` it must be given. `check`: a
+    condition on `value`, and on the parameters above it. `items`: the type of a list's entries."""
+
+    name: str
+    type: str
+    description: str
+    default: Any = None
+    required: bool = True
+    choices: tuple[Any, ...] = ()
+    check: Expression | None = None
+    items: str = "text"
 
 
 def _duration(given: Any) -> str:
@@ -96,16 +112,6 @@ def converted(parameter: PlaybookParameter, given: Any, noun: str = "playbook") 
         choices = ", ".join(map(str, parameter.choices))
         raise UsageError(f"{label}: {value!r} is not one of {choices}")
     return value
-
-
-def values_of(playbook: Playbook, given: Mapping[str, Any]) -> dict[str, Any]:
-    """All parameters with their values. Raises UsageError for one that is unknown, missing or not as it must be."""
-    known = [one.name for one in playbook.parameters]
-    for name in given:
-        if name not in known:
-            there = f"valid parameters: {', '.join(known)}" if known else "the playbook has no parameters"
-            raise UsageError(f"playbook {playbook.name} has no parameter {name!r}", there)
-    return parameter_values("playbook", playbook.name, playbook.parameters, given)
 
 
 def parameter_values(

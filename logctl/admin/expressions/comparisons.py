@@ -11,8 +11,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.playbooks.shapes import ANY_KEY, BOOLEAN, NUMBER, TEXT, Shape, common_shape, entry_shape
-from logctl.admin.playbooks.tokens import MACROS, closing, split_at, tokens_of
+from logctl.admin.expressions.shapes import ANY_KEY, BOOLEAN, NUMBER, TEXT, Shape, common_shape, entry_shape
+from logctl.admin.expressions.tokens import MACROS, closing, split_at, tokens_of
 from logctl.common.errors import UsageError
 
 _EQUALITIES: Final = ("==", "!=", "in")

@@ -16,8 +16,8 @@ from importlib.machinery import PathFinder
 from importlib.util import module_from_spec
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.playbooks.comparisons import check_comparisons
-from logctl.admin.playbooks.shapes import Shape
+from logctl.admin.expressions.comparisons import check_comparisons
+from logctl.admin.expressions.shapes import Shape
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.extras import install_command

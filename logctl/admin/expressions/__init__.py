@@ -1,0 +1,1 @@
+"""The parameters and expressions that playbooks and state files share."""
