@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from logctl.admin.changes.consequence import Consequence, note, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions, groups_text
 from logctl.admin.contexts.session import Session
-from logctl.admin.growth.group_starts import TopicGrowth, growth_readers, unknown_readers
 from logctl.client.admin.group_kinds import SHARE, Group
+
+if TYPE_CHECKING:
+    from logctl.admin.growth.group_starts import TopicGrowth
 
 
 def of_new_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield, for each topic that grows, the groups that get offset 0 in the new partitions, and the groups at risk."""
+    if all(step.action != "topic.add_partitions" for step in plan.steps):
+        return
+    from logctl.admin.growth.group_starts import TopicGrowth, growth_readers, unknown_readers
+
     growths = [
         TopicGrowth(arguments["name"], range(arguments["first"], arguments["total"]), arguments["start_groups"])
         for action, _, arguments, *_ in plan.steps
