@@ -227,6 +227,11 @@ def _metric_names() -> list[str]:
 # -- playbooks ---------------------------------------------------------------------------------------------------------
 
 
+def _type_name(hint: Any) -> str:
+    """Returns the type as releases have recorded it. A playbook does not see which module has the class."""
+    return inspect.formatannotation(hint).replace("admin.health.causes.", "admin.causes.")
+
+
 def _playbook_language() -> dict[str, Any]:
     """Fields of files and steps, step kinds, the arguments of each change, and the facts that expressions read."""
     try:
@@ -248,7 +253,7 @@ def _playbook_language() -> dict[str, Any]:
             for rule in step["allOf"]
         },
         "playbook_facts": {
-            name: {field: inspect.formatannotation(hint) for field, hint in get_type_hints(fact).items()}
+            name: {field: _type_name(hint) for field, hint in get_type_hints(fact).items()}
             for name, fact in facts.items()
         },
     }
