@@ -155,7 +155,7 @@ def list_(
     view = LISTED.view(listed_topics(found.topics, moving), found.failures, cluster_id=found.cluster_id)
     if not usage and idle_s is None:
         return view
-    from logctl.admin.topics.views import with_usage
+    from logctl.admin.catalogue.topic_views import with_usage
 
     return with_usage(session, view, found, idle_s, watch_s)
 
@@ -194,8 +194,8 @@ def describe(
 
     Replaces kafka-topics --describe, and selects partitions by the same rules.
     """
+    from logctl.admin.catalogue.topic_views import descriptions
     from logctl.admin.topics import partitions
-    from logctl.admin.topics.views import descriptions
 
     meant = _selection(topics, regex, exclude_internal, topic_id, if_exists)
     flags = {
