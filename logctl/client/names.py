@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from logctl.common.errors import NotFound, OperationFailed, UsageError
-from logctl.common.patterns import is_pattern
+from logctl.common.patterns import PatternFinding, is_pattern
 from logctl.tier.names import METADATA_TOPIC
 
 _LEGAL_NAME: Final = re.compile(r"[a-zA-Z0-9._-]{1,249}")
@@ -55,6 +55,14 @@ def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFa
         return MisspelledTopic(what, f"did you mean the topic {' or '.join(near)}?")
     create = f"; to create a new topic, run `logctl topic create {names[0]}`" if legal(names[0]) else ""
     return NotFound(what, f"list the topics with `logctl topic list`{create}")
+
+
+def no_match(
+    findings: Sequence[PatternFinding], hint: str = "run `logctl topic list` to list the topics"
+) -> OperationFailed:
+    """Return the refusal for patterns that no topic matches. `hint` is used if no finding has a hint."""
+    hint = next((finding.hint for finding in findings if finding.hint), hint)
+    return OperationFailed("; ".join(finding.message for finding in findings) or "no topic matches", hint)
 
 
 def near_names(name: str, existing: Iterable[str]) -> list[str]:

@@ -203,6 +203,15 @@ def regex_hint(expression: str) -> str:
     return f"a regular expression is expected here, not a shell pattern: write '{spelling}'"
 
 
+def regex_findings(regex: str | None, names: Collection[str], noun: str) -> list[PatternFinding]:
+    """Return a finding for each alternative of a regular expression that matches no name."""
+    if regex is None:
+        return []
+    is_nested = any(character in regex for character in "([") or r"\|" in regex
+    parts = [regex] if is_nested else filter(None, regex.split("|"))
+    return [unmatched_regex(part, noun) for part in parts if not any(map(re.compile(part).fullmatch, names))]
+
+
 def unmatched_regex(expression: str, noun: str, option: str = "") -> PatternFinding:
     """Return the finding for a real regular expression that matches nothing."""
     message = f"no {noun} matches {f'{option} {expression}'.lstrip()}"

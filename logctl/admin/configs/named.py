@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.matching import match_topics
 from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
 from logctl.client.names import is_internal, refuse_patterns
 from logctl.common.errors import UsageError

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.brief_warnings import merged_by_partition
+from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import group_states
@@ -24,7 +25,6 @@ from logctl.admin.groups.reset import (
 )
 from logctl.admin.listings.units import time_reading
 from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
-from logctl.admin.topics.matching import match_topics
 from logctl.admin.wording import listed
 from logctl.client.names import refuse_patterns
 from logctl.client.positions import TopicPartition, parse_time_ms

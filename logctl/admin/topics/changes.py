@@ -9,13 +9,13 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.action import action
 from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.matched_topics import match_topics
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
 from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import short_retention_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.matching import match_topics
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.wording import counted
 from logctl.client.admin.topics import (

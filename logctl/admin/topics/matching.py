@@ -1,4 +1,4 @@
-"""Selects the topics of a change by shell patterns: `--matching` and `--topics-matching`.
+"""Builds one change for several topics: `--matching` and `--topics-matching`.
 
 `match_topics` has the rules. An operation that already reads the candidates, such as a group's topics, calls it
 directly. Any other change takes only names, and `for_topics` gives it the names of the matching topics.
@@ -6,61 +6,22 @@ directly. Any other change takes only names, and `for_topics` gives it the names
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.changes.matched_topics import MatchedTopics, match_topics
 from logctl.admin.changes.operation import Operation, Plan, ReadyPlan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.dashed_names import Build, for_partitions
-from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.names import is_internal, refuse_patterns
 from logctl.common.errors import UsageError
-from logctl.common.patterns import checked_patterns
 from logctl.tier.names import TOPIC_SWITCH
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
-
-
-class MatchedTopics(NamedTuple):
-    """The selected topics, with notes on skipped topics and warnings about patterns."""
-
-    names: tuple[str, ...]
-    notes: tuple[str, ...] = ()
-    warnings: tuple[str, ...] = ()
-
-
-def match_topics(
-    patterns: Sequence[str],
-    candidates: Collection[str],
-    *,
-    named: Sequence[str] = (),
-    internal: Collection[str] = (),
-    regex: str | None = None,
-    missing_ok: bool = False,
-    owner: str = "",
-) -> MatchedTopics:
-    """Return the `named` topics, and then the candidates that match a pattern or `regex` and are not `internal`.
-
-    `owner` says whose offsets the candidates come from: 'group billing'. Raises UsageError for a regular expression
-    among the patterns, and OperationFailed if no topic is named or matches, unless `missing_ok`.
-    """
-    if not patterns and regex is None:
-        return MatchedTopics(tuple(named))
-    findings = TopicSelection(regex=regex).findings(candidates)
-    findings += checked_patterns(patterns, candidates, f"topic of {owner}" if owner else "topic")
-    selection = TopicSelection(tuple(patterns), regex)
-    matched = [name for name in sorted({*candidates} - {*named}) if selection.includes(name, False)]
-    if not (named or matched or missing_ok):
-        raise no_match(findings, "run `logctl group lag` to list committed offsets") if owner else no_match(findings)
-    return MatchedTopics(
-        names=(*named, *(name for name in matched if name not in internal)),
-        notes=tuple(f"topic {name} is an internal topic and is skipped" for name in matched if name in internal),
-        warnings=tuple(finding.sentence for finding in findings),
-    )
 
 
 class TopicFilter(NamedTuple):

@@ -26,7 +26,7 @@ from logctl.admin.changes.snapshot import (
     topic_from,
 )
 from logctl.client.deadline import Deadline
-from logctl.client.names import legal, unknown_topics
+from logctl.client.names import legal, no_match, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.common.patterns import (
@@ -36,8 +36,8 @@ from logctl.common.patterns import (
     is_pattern,
     matches,
     refuse_regexes,
+    regex_findings,
     regex_hint,
-    unmatched_regex,
 )
 
 _COMMA: Final = re.compile(r",(?![^{]*\})")  # not that of a repetition: a{1,3}
@@ -99,12 +99,7 @@ class TopicSelection(NamedTuple):
     def findings(self, existing: Collection[str]) -> list[PatternFinding]:
         """Return the findings about the patterns. Raises UsageError for a regular expression among the names."""
         findings = checked_patterns((name for name in self.names if is_pattern(name)), existing, "topic")
-        if self.regex is not None:
-            is_nested = any(character in self.regex for character in "([") or r"\|" in self.regex
-            for expression in [self.regex] if is_nested else filter(None, self.regex.split("|")):
-                if not any(map(re.compile(expression).fullmatch, existing)):
-                    findings.append(unmatched_regex(expression, "topic"))
-        return findings
+        return findings + regex_findings(self.regex, existing, "topic")
 
 
 def selection_of(
@@ -125,14 +120,6 @@ def selection_of(
     if regex is not None:
         regex = _COMMA.sub("|", regex)
     return TopicSelection(tuple(names), regex, internal, topic_id, missing_ok)
-
-
-def no_match(
-    findings: Sequence[PatternFinding], hint: str = "run `logctl topic list` to list the topics"
-) -> OperationFailed:
-    """Return the refusal for patterns that no topic matches. `hint` is used if no finding has a hint."""
-    hint = next((finding.hint for finding in findings if finding.hint), hint)
-    return OperationFailed("; ".join(finding.message for finding in findings) or "no topic matches", hint)
 
 
 class FoundTopics(NamedTuple):
