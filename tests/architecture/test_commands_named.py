@@ -33,7 +33,7 @@ def unknown_commands(path: Path) -> list[str]:
     nouns = "|".join([*TREE["commands"], *TREE["parents"]])
     lines = re.findall(r"`logctl ([^`\n]+)`", text) + re.findall(rf"(?m)^ *(?:\$ )?logctl ((?:{nouns}) .*)$", text)
     lines = [line for line in lines if "# exits with 2" not in line and "${" not in line]
-    return [line for line in lines if missing(line.split()) is not None]
+    return [line for line in lines if missing(line.removeprefix("help ").split()) is not None]
 
 
 def test_every_command_that_is_named_exists() -> None:
