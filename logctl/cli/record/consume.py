@@ -343,8 +343,8 @@ def _topics(
 ) -> tuple[list[str], Callable[[str], bool] | None]:
     """The topics that are named or matched (internal topics only by name), and a test for the names of later topics.
     Raises OperationFailed when a pattern matches none."""
-    from logctl.admin.topics.topics import TopicSelection, no_match
-    from logctl.client.names import is_internal
+    from logctl.admin.topics.topics import TopicSelection
+    from logctl.client.names import is_internal, no_match
 
     given = topics_of(topics, named) if include is None or topics or named else []
     selection = TopicSelection(tuple(given), None if include is None else include.replace(",", "|"))

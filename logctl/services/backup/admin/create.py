@@ -19,11 +19,10 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.store_contents import in_parallel
-from logctl.admin.topics.topics import no_match
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import now_ms
-from logctl.client.names import is_internal
+from logctl.client.names import is_internal, no_match
 from logctl.client.positions import Range, TopicPartition
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.common.patterns import checked_patterns, matching
