@@ -15,6 +15,8 @@ class SshConfigParser(SSHConfig):
     def _does_match(
         self, criteria: list[dict[str, Any]], host: str, canonical: bool, final: bool, options: dict[str, Any]
     ) -> bool:
+        if not criteria:  # a `Host` section
+            return False
         base: Any = super()  # paramiko's stubs lack its private methods
         return all(
             _succeeds(base._tokenize(options, host, "match-exec", criterion["param"])) != criterion["negate"]
