@@ -75,6 +75,8 @@ def inherited(config: Config) -> str | None:
 
 def as_cluster_wide(config: Config) -> Config:
     """Return a broker's setting without the value that is set on that broker alone."""
+    if config.name in _SLOWER_UNITS:  # only the broker's file can set these
+        return config
     layers = tuple(layer for layer in config.layers if layer.source != "broker")
     shared = config._replace(layers=layers, is_set=False)
     value = inherited(shared) if config.layers else config.value
