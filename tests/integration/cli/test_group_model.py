@@ -60,7 +60,7 @@ def test_a_declared_batch_job_is_not_stopped_but_its_losses_are_shown(logctl, bo
 
 def test_a_partition_without_a_commit_makes_the_sum_a_minimum(logctl, session, topic):
     commit(logctl, topic, topic, 0)
-    logctl("topic", "alter", topic, "--partitions", "2", "-y")
+    logctl("topic", "alter", topic, "--partitions", "2", "--start-groups", "none", "-y")
     logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
     words, metrics = agreed(logctl, session, topic)
     assert (words, "partitions_without_commit{" in metrics) == ([None, "never-committed"], True)
@@ -75,7 +75,7 @@ def test_the_lag_fact_is_null_only_once_a_partition_without_a_commit_grows(
 ):
     monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
     commit(logctl, topic, topic, 0)
-    logctl("topic", "alter", topic, "--partitions", "2", "-y")
+    logctl("topic", "alter", topic, "--partitions", "2", "--start-groups", "none", "-y")
     logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
     warnings = []
     session.cluster.warn_operator = warnings.append

@@ -44,7 +44,7 @@ def test_new_partitions_are_not_called_read(cluster: MatrixCluster, logctl: Logc
     name = fresh("enlarged")
     stopped_group(cluster.bootstrap, logctl, name, kind)
     assert lag(logctl, name)["diagnosis"] == "ok"
-    logctl("topic", "alter", name, "--partitions", "3", "-y")
+    logctl("topic", "alter", name, "--partitions", "3", "--start-groups", "none", "-y")
     logctl("record", "produce", name, "--partition", "2", stdin=b"unread\n" * 500)
     group = lag(logctl, name)
     assert (group["diagnosis"], {row["partition"]: row["lag"] for row in group["partitions"]}) == {
