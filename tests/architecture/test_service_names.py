@@ -27,8 +27,9 @@ ALLOWED = {
     # Records are decoded with any schema registry; its client is in `schemas/`.
     "logctl/admin/records/record_view.py": {"registry"},
     # Released names of client properties, and prefixes of the properties of other clients.
-    "logctl/admin/contexts/contexts.py": {"connect.url", "schema.registry.url", "backup_store"},
+    "logctl/admin/contexts/edits.py": {"connect.url", "schema.registry.url", "backup_store", "backup-store"},
     # A field of every context.
+    "logctl/admin/contexts/contexts.py": {"backup_store"},
     "logctl/admin/contexts/context_file.py": {"backup_store"},
     "logctl/admin/contexts/property_names.py": {"schema.registry.basic.auth.user.info", "schema.registry.", "metrics."},
 }

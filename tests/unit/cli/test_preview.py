@@ -105,7 +105,7 @@ def test_the_offsets_of_groups_are_one_table() -> None:
 def test_settings_have_units_and_the_raw_difference_needs_verbose() -> None:
     before = {"partitions": 1, "configs": {"a": "1", "segment.bytes": "1073741824"}}
     after = {"partitions": 3, "configs": {"a": None, "retention.ms": "2592000000", "segment.bytes": "1073741825"}}
-    plan = Plan("alter orders", (Change(Resource("topic", "orders"), before, after),), (step(),))
+    plan = Plan("alter orders", (Change(Resource("topic", "orders"), before, after),), (step("alter orders"),))
     assert plan_text(plan).splitlines()[2:] == [
         "SETTING        CURRENT     NEW",
         "a              1           (default)",
