@@ -13,7 +13,7 @@ from logctl.admin.changes.action import action
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.resource_kinds import ResourceKind
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
-from logctl.admin.changes.tier_undo import TOTAL_LIMITS
+from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.configs.changes import ConfigArguments, change_settings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
@@ -72,7 +72,7 @@ def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({STORES.name: {"without": sorted(without), "problems": problems}}, {})
 
 
-@action("tier.configure")
+@action(CONFIGURE)
 def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)

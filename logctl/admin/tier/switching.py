@@ -8,12 +8,12 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
-from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
+from logctl.admin.changes.tier_undo import TOTAL_LIMITS
 from logctl.admin.configs.changes import ChangeSettings, config_arguments
 from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.tier.listing import limits_text
-from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, tier_of, tier_state
+from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, configure, tier_of, tier_state
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, topic_tier
 from logctl.admin.wording import listed
 from logctl.client.admin.configs import Entity
@@ -90,7 +90,7 @@ class _TopicSettings:
     def tier_plan(self, title: str, edits: Edits, step: Step) -> Plan:
         resource = tier_of(self.topic)
         change = Change(resource, tier_state(self.values), tier_state(self.after(edits)))
-        step = step._replace(action=CONFIGURE, about=(resource,))
+        step = step._replace(action=configure.name, about=(resource,))
         return Plan(
             title, (change,), (step,), (), (), self._snapshot.cluster_id, SnapshotRequest(resources=(resource,))
         )
@@ -125,7 +125,7 @@ class EnableTier(NamedTuple):
             return settings.note(title, f"topic {self.topic} already uses tiered storage{given}")
         [step] = plain.steps
         assert step.undo is not None
-        undo = step.undo._replace(action=CONFIGURE) if settings.is_tiered else self._stop(settings)
+        undo = step.undo._replace(action=configure.name) if settings.is_tiered else self._stop(settings)
         risk = max(step.risk, Risk.SAFE if settings.is_tiered else Risk.DISRUPTIVE)
         plan = settings.tier_plan(title, edits, step._replace(risk=risk, undo=undo))
         problems = (snapshot.states.get(STORES) or {}).get("problems", ())
@@ -164,7 +164,7 @@ class EnableTier(NamedTuple):
         totals = {name: settings.own(name) for name in TOTAL_LIMITS if name in self.limits}
         sentence = f"stop the uploads of topic {self.topic} to remote storage, and keep its remote records readable"
         arguments = config_arguments(settings.entity, settings.stopping() | totals)
-        return Undo(CONFIGURE, sentence, arguments, Risk.DISRUPTIVE)
+        return Undo(configure.name, sentence, arguments, Risk.DISRUPTIVE)
 
     def _summary(self, after: Edits) -> str:
         tier = topic_tier(self.topic, after)
@@ -211,7 +211,7 @@ class DisableTier(NamedTuple):
         edits = settings.stopping()
         [step] = settings.plan_of(edits).steps
         assert step.undo is not None
-        step = step._replace(risk=Risk.DISRUPTIVE, undo=step.undo._replace(action=CONFIGURE))
+        step = step._replace(risk=Risk.DISRUPTIVE, undo=step.undo._replace(action=configure.name))
         tier = topic_tier(self.topic, settings.values)
         total = limits_text(tier.retention_ms, tier.retention_bytes)
         summary = f"topic {self.topic}: uploads to remote storage stop, and the remote records stay readable"

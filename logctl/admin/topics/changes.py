@@ -325,6 +325,7 @@ class AddPartitions(NamedTuple):
             start_groups=self.start_groups,
         )
         risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
+        # The action is `grow` in growth/actions.py, a higher layer, which calls `add_partitions`.
         step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
         remapped = (
             f"after partitions are added to topic {self.name}, new records may go to a different partition than "
