@@ -106,6 +106,7 @@ def _page_before_usage(session: Session, meant: TopicSelection, following: Itera
 
     meant.check()
     session.cluster.entrance(session.deadline)
-    return together(session.cluster, lambda: prepare_usage(session.cluster, session.deadline), lambda: next(following))[
-        1
-    ]
+    _, page = together(
+        session.cluster, lambda: prepare_usage(session.cluster, session.deadline), lambda: next(following)
+    )
+    return page
