@@ -3,7 +3,7 @@
     @service_command("registry")
     def run_command(call: ServiceCall, host: Host = "127.0.0.1", port: Port = 8081) -> ServiceMain:
         ...                                     # check options and extras, read secrets with call.ask
-        return lambda service: serve(service)   # see services/runtime.py
+        return lambda service: serve(service)   # see services/runtime/process.py
 
 With --detach the command is repeated in a new process, so the function is called twice: it must not start anything
 itself. `call.ask` prompts in the first process, and gives the same answers in the second. A service that

@@ -6,7 +6,7 @@ or since the copy last reached an end of the source. After that time, a gap in t
 tombstone, and stops the partition.
 
 Another history. A source that was restored from a backup may have the same leader epochs and other records. When its
-log is in doubt, the Fetch therefore begins one offset early, and that batch is compared (mirror/source_history.py).
+log is in doubt, the Fetch therefore begins one offset early, and that batch is compared (model/source_history.py).
 """
 
 from __future__ import annotations
