@@ -109,7 +109,7 @@ class ResetGroups(NamedTuple):
         for name in self.names:
             state = state_of_group(snapshot, name)
             if name in self.matched and not (self.matched[name] or self.places):
-                notes.append(f"group {name} has no committed offsets in matching topics")
+                warnings.append(f"group {name} has no committed offsets in matching topics; the group is skipped")
                 continue
             if state is not None and is_live(state) and not self.remove_members:
                 refused = live_group(name, state)

@@ -25,6 +25,7 @@ from logctl.admin.groups.reset import (
 )
 from logctl.admin.listings.units import time_reading
 from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
+from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import listed
 from logctl.client.names import refuse_patterns
 from logctl.client.positions import TopicPartition, parse_time_ms
@@ -112,6 +113,13 @@ class ResetRequest(NamedTuple):
             raise UsageError(
                 "the file has no offset in the partitions of --topic", "omit --topic to use the whole file"
             )
+        found = {partition for offsets in selected.values() for partition in offsets}
+        absent = [f"group {group}" for group in filed if group not in selected]
+        absent += [f"topic {topic}" for topic in sorted(numbers.keys() - {topic for topic, _ in found})]
+        named = ((topic, number) for topic in numbers for number in numbers[topic] or ())
+        absent += [f"partition {place_text(partition)}" for partition in named if partition not in found]
+        if absent:
+            warnings.append(f"not reset, because the file has no selected offset: {listed(absent)}")
         return selected
 
 

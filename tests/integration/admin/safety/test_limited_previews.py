@@ -50,6 +50,15 @@ def test_topic_selects_among_the_offsets_of_a_reset_file(logctl, tmp_path):
     [change] = logctl.plan(f"group reset @ --topic @:1 --from-file {file}")["changes"]
     assert change["after"]["offsets"] == {f"{logctl.topic}-1": 0}
     logctl(f"group reset @ --topic other --from-file {file}", code=2)
+    assert "topic other" in logctl(f"group reset @ --topic @ --topic other --from-file {file} -y").err
+
+
+def test_a_group_without_a_matching_topic_is_named_without_a_preview_too(logctl):
+    logctl("topic create @-b")
+    for name in ("@", "@-b"):
+        logctl(f"group reset {name} --topic {name} --to-earliest -y")
+    logctl.write("a")
+    assert f"group {logctl.topic}-b" in logctl("group reset @ @-b --topics-matching @ --to-latest -y").err
 
 
 def test_offset_zero_in_a_trim_file_deletes_nothing(logctl, tmp_path):
