@@ -14,7 +14,7 @@ from logctl.admin.contexts.routes import with_route
 from logctl.client.connection.client import parse_addresses
 from logctl.common.errors import UsageError
 
-_FIELDS: Final = {
+OPTION_FIELDS: Final = {
     "bootstrap-server": "bootstrap_servers",
     "command-config": "command_config",
     "cluster-id": "cluster_id",
@@ -47,7 +47,7 @@ class ContextOptions(NamedTuple):
 
     def refuse_empty(self, name: str) -> None:
         """Raise UsageError for an option without a value, as an unset variable leaves it."""
-        for option, field in _FIELDS.items():
+        for option, field in OPTION_FIELDS.items():
             if getattr(self, field) == "":
                 hint = f"give a value, or remove the field with `logctl context unset {name} {option}`"
                 raise UsageError(f"the value of --{option} is empty", hint)
@@ -113,9 +113,9 @@ def without_fields(
 
 def _field_named(word: str) -> str:
     """Return the field for the name of an option, or for its name in the file."""
-    field = _FIELDS.get("colour" if word == "color" else word, word)
-    if field not in _FIELDS.values():
-        hint = f"choose from {', '.join(_FIELDS)}; or use -X NAME or --unmap-address ADVERTISED"
+    field = OPTION_FIELDS.get("colour" if word == "color" else word, word)
+    if field not in OPTION_FIELDS.values():
+        hint = f"choose from {', '.join(OPTION_FIELDS)}; or use -X NAME or --unmap-address ADVERTISED"
         raise UsageError(f"{word!r} is not a field that can be unset", hint)
     return field
 
@@ -139,7 +139,7 @@ def differences(before: Context, after: Context) -> Iterator[str]:
 
 def _entries(context: Context) -> dict[str, str | None]:
     return {
-        **{option: getattr(context, field) for option, field in _FIELDS.items()},
+        **{option: getattr(context, field) for option, field in OPTION_FIELDS.items()},
         "command-config": command_config_of(context),  # an inventory's login depends on other fields
         **context.properties,
         **{f"map-address {address}": to for address, to in context.address_map.items()},

@@ -341,6 +341,12 @@ def _checks() -> list[str]:
     return [*CHECKS, *SERVICE_CHECKS]
 
 
+def _context_fields() -> list[str]:
+    from logctl.admin.contexts.edits import OPTION_FIELDS
+
+    return list(OPTION_FIELDS)
+
+
 def _limits() -> list[str]:
     from logctl.admin.quotas.quotas import LIMITS
 
@@ -403,6 +409,7 @@ _HERE: Final = {
     "RUN": _runs,
     "CONTEXT": _contexts,
     "CLUSTER": _contexts,
+    "FIELD": _context_fields,
     "NODE": _nodes_here,
     "PLAN": _plans,
     "CHECK": _checks,
