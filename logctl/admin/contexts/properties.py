@@ -190,6 +190,18 @@ def relative_paths(given: Iterable[Given]) -> list[str]:
     ]
 
 
+def refuse_unusable(given: Iterable[Given]) -> None:
+    """Raise UsageError for an unknown protocol or a missing file, with which no command could connect."""
+    for entry in given:
+        name, value = entry.name, entry.value
+        if not value or "${" in value:
+            continue
+        if name == "security.protocol" and value.upper() not in PROTOCOLS:
+            raise UsageError(f"security.protocol must be one of {', '.join(PROTOCOLS)}, not {value}")
+        if name.endswith(_OF_FILES) and not os.path.exists(os.path.expanduser(value)):
+            raise UsageError(f"{name}: the file {value} does not exist", "correct the path, or create the file first")
+
+
 def shown(name: str, value: str) -> str:
     """The value as it may be seen: of a secret nothing, of a reference to one where it leads."""
     return HIDDEN if holds_secret(name, value) else value

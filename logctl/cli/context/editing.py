@@ -127,6 +127,7 @@ def set_command(
       logctl context set local -X client.id=ops
     """
     from logctl.admin.contexts.edits import ContextOptions, with_options
+    from logctl.admin.contexts.properties import from_flags, refuse_unusable
 
     options = ContextOptions(
         bootstrap_servers=bootstrap, properties=properties, command_config=command_config, cluster_id=cluster_id,
@@ -134,6 +135,7 @@ def set_command(
         proxy_password=proxy_password, mappings=mappings,
     )  # fmt: skip
     options.refuse_empty(name)
+    refuse_unusable(from_flags(properties or ()))
     if not (use or any(options)):
         hint = f"add an option such as --guard confirm, or select the context with `logctl context use {name}`"
         raise UsageError("no field to set was given", hint)

@@ -275,3 +275,11 @@ def test_replacing_a_context_names_all_that_it_drops_but_no_secret(run: Run, tmp
     for loss in (f"--command-config {file}", "no longer sets sasl.password;", "--colour red", "no longer maps x;"):
         assert loss in warnings
     assert "hunter2" not in warnings
+
+
+@pytest.mark.parametrize("pair", ["security.protocol=SSLL", "ssl.ca.location=absent.pem"])
+def test_set_keeps_a_working_context_from_an_unusable_property(run: Run, pair: str) -> None:
+    keep(Context("a", "kafka:1"))
+    before = path().read_text()
+    run("context", "set", "a", "-X", pair, code=2)
+    assert path().read_text() == before
