@@ -38,8 +38,12 @@ from support.clients.share_worker import RELEASE, share_worker
 from support.waiting import settles, wait_until
 
 import logctl
-from logctl.admin.access.certificates import WantedCertificate, make
 from logctl.security import authority
+
+try:
+    from logctl.admin.nodes.certificates import WantedCertificate, make
+except ModuleNotFoundError:  # up to 0.5.0
+    from logctl.admin.access.certificates import WantedCertificate, make
 
 STANDBY_PORT, ELIGIBLE_PORT, LOGINS_PORT, LOGINS_REGISTRY_PORT, LOGINS_METRICS_PORT = 9607, 9611, 9614, 9616, 9619
 REJECT = 3
