@@ -139,8 +139,8 @@ A pattern matches a whole name with `*`, `?`, `[a-z]` and `[!a-z]`; `[*]` is a l
 matches itself. Only options that show *REGEX*, and Apache's scripts, take regular expressions.
 
 Listings such as `topic describe` and `compact status` take a pattern in place of a name. A change takes exact names,
-and exits with 2 for a pattern. Give the pattern to the following option, which may be repeated and combined with names.
-The result is one plan, with one preview, one confirmation and one entry in the journal.
+and exits with 2 for a pattern. Give the pattern to the following option, which may be repeated and adds to the named
+topics. The result is one plan, with one preview, one confirmation and one entry in the journal.
 
 | Change | Option | Selects among |
 | --- | --- | --- |
@@ -160,6 +160,7 @@ topics. `compact restore` and `group delete-offsets` report that such a pattern 
 
 | Pattern | Result |
 | --- | --- |
+| matches only topics that the change skips | nothing to do, with the skipped topics; exit code 0 |
 | matches nothing | a warning |
 | ... and no topic is selected | exit code 1, except in `topic list`, `compact status`, `compact watch`, `state` \
 and a running mirror |
