@@ -115,7 +115,8 @@ class ResetRequest(NamedTuple):
             )
         found = {partition for offsets in selected.values() for partition in offsets}
         absent = [f"group {group}" for group in filed if group not in selected]
-        absent += [f"topic {topic}" for topic in sorted(numbers.keys() - {topic for topic, _ in found})]
+        whole = {topic for topic in numbers if numbers[topic] is None}
+        absent += [f"topic {topic}" for topic in sorted(whole - {topic for topic, _ in found})]
         named = ((topic, number) for topic in numbers for number in numbers[topic] or ())
         absent += [f"partition {place_text(partition)}" for partition in named if partition not in found]
         if absent:
