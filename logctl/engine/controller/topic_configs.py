@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.engine.controller.config_types import (
@@ -299,9 +300,18 @@ def broker_objections(values: Mapping[str, str]) -> Iterator[tuple[str, str]]:
 
 def effective(own: Mapping[str, str], layers: Layers) -> Iterable[tuple[ConfigDefinition, list[ConfigSynonym]]]:
     """Each config that applies to a topic, by name, with its layers; the first layer is the value that holds."""
-    for line in _TABLE:
-        if line.default is not None or line.name in own:
+    for line, inherited in _inherited(*(tuple(layer.items()) for layer in layers)):
+        if line.name in own:
             yield line, resolve(line, own, layers)
+        elif line.default is not None:
+            yield line, list(inherited)
+
+
+@lru_cache(maxsize=8)
+def _inherited(*layer_items: tuple[tuple[str, str], ...]) -> list[tuple[ConfigDefinition, list[ConfigSynonym]]]:
+    """Resolve each config once for all topics that do not set it."""
+    layers = Layers(*map(dict, layer_items))
+    return [(line, resolve(line, {}, layers)) for line in _TABLE]
 
 
 class TopicConfigReader:
@@ -317,9 +327,9 @@ class TopicConfigReader:
         """See `effective`."""
         return effective(self._image.topic_configs(topic), self.layers)
 
-    def typed(self, topic: str) -> dict[str, Any]:
-        """All values of one topic."""
-        return typed_configs(self._image.topic_configs(topic), self.layers)
+    def defaults(self) -> dict[str, Any]:
+        """All values of a topic that sets none."""
+        return typed_configs({}, self.layers)
 
     def value(self, name: str, topic: str | None = None) -> Any:
         """One value of a topic, or of all topics that do not set it."""
@@ -330,6 +340,15 @@ class TopicConfigReader:
 def typed_configs(own: Mapping[str, str], layers: Layers) -> dict[str, Any]:
     """The typed values that hold for a topic, by name."""
     return {line.name: _typed(line, settings[0]) for line, settings in effective(own, layers)}
+
+
+def typed_overrides(own: Mapping[str, str]) -> Iterator[tuple[str, Any]]:
+    """Yield the name and typed value of a topic's own configs, without those that `resolve` ignores."""
+    for name, text in own.items():
+        if (line := CATALOGUE.get(name)) is not None:
+            value, objection = typed(line.type, text)
+            if not (objection or line.check(value)):
+                yield name, value
 
 
 def _typed(line: ConfigDefinition, setting: ConfigSynonym) -> Any:

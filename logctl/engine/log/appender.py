@@ -53,6 +53,8 @@ _FLUSH_AT_ROLL_MAX_BYTES = 32 << 20
 """More is unflushed with log.flush.policy=os, and flushing that would hold up all requests."""
 _NEVER_MS: Final = 1 << 63
 _AT_ONCE: Final = -1
+_UNMEASURED: Final = -2
+"""The roll size until the next batch: measuring the volume is too slow for a change that reaches thousands of logs."""
 _STAMP: Final = struct.Struct(">qii")
 """Base offset, length, leader epoch: `records.stamp` in one call, for a batch whose length is known."""
 _new_tuple: Final = tuple.__new__
@@ -281,6 +283,10 @@ class Appender:
         if self._mark is None:
             self._set_mark(segment)
         if position + size > self._roll_size or timestamp > self._roll_ms or last - segment.base > MAX_RELATIVE_OFFSET:
+            if self._roll_size == _UNMEASURED:
+                self._roll_size = log.roll_size_bytes()
+                self._place(batch, base, last, leader_epoch, timestamp, now_ms)
+                return
             if position or last - segment.base > MAX_RELATIVE_OFFSET:
                 # Compaction may have left a gap in front of a copied batch: it is to lie within the new segment.
                 end = log.end_offset
@@ -469,7 +475,7 @@ class Appender:
         if segment.staged_size == 0 or segment.index_is_full(config.segment_index_bytes):
             self._roll_size = _AT_ONCE
             return
-        self._roll_size = self.log.roll_size_bytes()
+        self._roll_size = _UNMEASURED
         first = segment.earliest_timestamp()
         if first >= 0:
             self._roll_ms = first + config.longest_segment_ms - self._jitter_ms()

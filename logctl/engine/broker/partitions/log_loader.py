@@ -13,21 +13,22 @@ the node serves. So are the logs of coordinators, which are read at once.
 Leader and follower need not open a log either, as long as its outline shows that both have the same records
 (`Replica.outline`).
 
-The settings of a topic are worked out once for all its partitions, and again when the image has others.
+The settings of a topic are worked out once for all its partitions, and again when they or the node's defaults change.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import suppress
-from typing import Final, NamedTuple
+from operator import itemgetter
+from typing import Any, Final, NamedTuple
 
 from logctl.engine.broker.partitions.log_dir_moves import UNLIMITED
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.broker.partitions.replica import Outline
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.names import INTERNAL_TOPICS, SHARE_STATE_TOPIC
-from logctl.engine.controller.topic_configs import TopicConfigReader
+from logctl.engine.controller.topic_configs import TopicConfigReader, typed_overrides
 from logctl.engine.log.checkpoints import DAMAGED
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import METADATA_FILE, prepare, read_topic_id
@@ -47,8 +48,9 @@ _PORTION: Final = 256
 _OF_ANOTHER_TOPIC: Final = "on disk has a different topic id than the current topic of that name"
 _BARE: Final = {METADATA_FILE, EPOCHS_FILE}
 """What a folder holds as long as nothing was written to its log."""
-_OF_REMOTE_LOG_METADATA: Final = {"cleanup_policy": frozenset(), "flush_messages": 1}
+_OF_REMOTE_LOG_METADATA: Final = {"cleanup.policy": frozenset(), "flush.messages": 1}
 """Local segments are removed in reliance on these records, so they are flushed and kept whatever the defaults are."""
+_LOG_CONFIG_VALUES: Final = itemgetter(*(name.replace("_", ".") for name in LogConfig.__dataclass_fields__))
 
 
 class LogSettings(NamedTuple):
@@ -65,43 +67,49 @@ class LogSettings(NamedTuple):
 
 
 class LogLoader:
-    """`configs_of(image, topic)` answers the settings that hold; `log_event` and `new_id` are the node's."""
+    """`defaults_of(image)` returns the node's `log_defaults`; `log_event` and `new_id` are the node's."""
 
     def __init__(
         self,
         disk: Disk,
         files: OpenFiles,
-        configs_of: Callable[[Image, str], LogConfig],
+        defaults_of: Callable[[Image], Mapping[str, Any]],
         log_event: Callable[[str, str], None],
         new_id: Callable[[], bytes],
     ) -> None:
         self._disk = disk
         self._files = files
-        self._configs_of = configs_of
+        self._defaults_of = defaults_of
         self._log_event = log_event
         self._new_id = new_id
         self._image = Image()
+        self._defaults = defaults_of(self._image)
         self._configs: dict[str, LogConfig] = {}
 
     def follow(self, image: Image) -> None:
         """From now on logs get the settings of this image."""
-        if image.configs is not self._image.configs:
-            self._configs.clear()
-        self._image = image
+        old, self._image = self._image, image
+        if image.configs is not old.configs:
+            self.refresh_defaults()
+            for topic in [one for one in self._configs if image.topic_configs(one) != old.topic_configs(one)]:
+                self.forget(topic)
 
-    def forget_configs(self) -> None:
-        """The settings of the node have changed."""
-        self._configs.clear()
+    def refresh_defaults(self) -> None:
+        """Resolve the node's defaults again, and forget the settings of all topics if a default has changed."""
+        defaults = self._defaults_of(self._image)
+        if defaults != self._defaults:
+            self._defaults = defaults
+            self._configs.clear()
 
     def forget(self, topic: str) -> None:
-        """The topic is gone."""
+        """The topic is gone, or has other settings."""
         self._configs.pop(topic, None)
 
     def config(self, topic: str) -> LogConfig:
         """What holds for the logs of a topic."""
         known = self._configs.get(topic)
         if known is None:
-            known = self._configs[topic] = self._configs_of(self._image, topic)
+            known = self._configs[topic] = log_config(topic, self._image.topic_configs(topic), self._defaults)
         return known
 
     def find(
@@ -265,20 +273,22 @@ class LogLoader:
         return sum(self._disk.file_size(f"{path}/{name}") for name in names if name.endswith(".log"))
 
 
-def log_config(
-    image: Image, topic: str, node_id: int, server_values: Mapping[str, str], producer_id_expiration_ms: int
-) -> LogConfig:
+def log_defaults(image: Image, node_id: int, settings: LogSettings) -> dict[str, Any]:
+    """Return the typed configs of a topic that sets none, by name."""
+    defaults = TopicConfigReader(image, settings.server_values, node_id).defaults()
+    return defaults | {"producer.id.expiration.ms": settings.producer_id_expiration_ms}
+
+
+def log_config(topic: str, own: Mapping[str, str], defaults: Mapping[str, Any]) -> LogConfig:
     """The part of a topic's typed configs that its logs act on. An internal segment size comes before the usual one."""
-    values = TopicConfigReader(image, server_values, node_id).typed(topic)
-    config = {name.replace(".", "_"): value for name, value in values.items()}
-    known = {name: config[name] for name in LogConfig.__dataclass_fields__ if name in config}
-    known["cleanup_policy"] = frozenset(config["cleanup_policy"])
-    known["segment_bytes"] = config.get("internal_segment_bytes") or config["segment_bytes"]
-    if known["remote_storage_enable"]:  # the default policy of the brokers can change after tiering was enabled
-        known["cleanup_policy"] -= {"compact"}
+    values = dict(defaults)
+    values.update(typed_overrides(own))
+    values["cleanup.policy"] = frozenset(values["cleanup.policy"])
+    values["segment.bytes"] = values.get("internal.segment.bytes") or values["segment.bytes"]
+    if values["remote.storage.enable"]:  # the default policy of the brokers can change after tiering was enabled
+        values["cleanup.policy"] -= {"compact"}
     if topic == SHARE_STATE_TOPIC:  # only its coordinator trims this topic, whatever the defaults are
-        known["cleanup_policy"] = frozenset()
+        values["cleanup.policy"] = frozenset()
     if topic == METADATA_TOPIC:
-        known |= _OF_REMOTE_LOG_METADATA
-        known |= {name.replace(".", "_"): max(values[name], least) for name, least in LEAST_LIMITS.items()}
-    return LogConfig(**known, producer_id_expiration_ms=producer_id_expiration_ms)
+        values |= _OF_REMOTE_LOG_METADATA | {name: max(values[name], least) for name, least in LEAST_LIMITS.items()}
+    return LogConfig(*_LOG_CONFIG_VALUES(values))

@@ -24,14 +24,13 @@ from logctl.engine.broker.partitions.checkpoints import LogCheckpoints, ReplicaL
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplicas
 from logctl.engine.broker.partitions.log_dir_moves import LogDirMove, LogDirMoves
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
-from logctl.engine.broker.partitions.log_loader import LogLoader, LogSettings, log_config
+from logctl.engine.broker.partitions.log_loader import LogLoader, LogSettings, log_defaults
 from logctl.engine.broker.partitions.log_removals import LogRemovals
 from logctl.engine.broker.partitions.log_retention import LogRetention
 from logctl.engine.broker.partitions.lost_replicas import LostReplicas
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.controller.delta import Delta
 from logctl.engine.controller.image import LOST_DIRECTORY, Image, PartitionRegistration, ResourceType, TopicImage
-from logctl.engine.log.config import LogConfig
 from logctl.engine.log.disk import Disk, DiskFault, sync_volume
 from logctl.engine.log.log import Log, OpenFiles
 from logctl.wire import errors
@@ -77,7 +76,7 @@ class ReplicaManager:
         self.new_id = new_id
         self._by_name: dict[tuple[str, int], ReplicaLocation] = {}
         self._by_id: dict[tuple[bytes, int], Replica] = {}
-        self._openings = LogLoader(disk, self.files, self._config, log_event, new_id)
+        self._openings = LogLoader(disk, self.files, self._defaults, log_event, new_id)
         self._now_ms = 0
         self._is_only_broker = True
         self._unmade: dict[Replica, None] = {}
@@ -203,20 +202,19 @@ class ReplicaManager:
         """A change of a broker's settings may reach every log; one of a topic's reaches its own."""
         everywhere = any(kind == ResourceType.BROKER for kind, _ in delta.configs)
         names = {name for kind, name in delta.configs if kind == ResourceType.TOPIC}
-        for (name, _), location in self._by_name.items():
-            if (everywhere or name in names) and location.replica.awake and name in delta.new.topics:
-                location.replica.log.config = self._openings.config(name)
-                location.replica.configure()
-                location.replica.watermark_may_move()
+        for (name, _), (replica, _) in self._by_name.items():
+            if (everywhere or name in names) and replica.awake and name in delta.new.topics:
+                replica.log.config = self.config_of(name)
+                replica.configure()
+                replica.watermark_may_move()
 
-    def _config(self, image: Image, topic: str) -> LogConfig:
-        rules = self._rules
-        return log_config(image, topic, self._node_id, rules.server_values, rules.producer_id_expiration_ms)
+    def _defaults(self, image: Image) -> dict[str, object]:
+        return log_defaults(image, self._node_id, self._rules)
 
     def configure(self, rules: LogSettings) -> None:
         """The node's settings have changed; logs take theirs with the change of the image that follows."""
         self._rules = rules
-        self._openings.forget_configs()
+        self._openings.refresh_defaults()
         self.moves.bytes_per_second = rules.move_bytes_per_second
         for directory in self.directories:
             directory.cordoned = directory.path in rules.cordoned or "*" in rules.cordoned
