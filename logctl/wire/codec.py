@@ -388,7 +388,8 @@ class _WriterSource(_Source):
         with self.unless_null(held, nullable, wide):
             if kind.name == "string":
                 self.line(f"{held} = {held}.encode()")
-            self.length(f"len({held})", wide)
+            if kind.name != "encoded":
+                self.length(f"len({held})", wide)
             self.put(held)
 
     def flush_for(self, branching: bool) -> None:

@@ -67,6 +67,8 @@ BOOL: Final = Fixed("?", 1, False)
 UUID: Final = Fixed("16s", 16, ZERO_UUID)
 STRING: Final = Sized("string", "")
 BYTES: Final = Sized("bytes", b"")
+ENCODED: Final = Sized("encoded", b"")
+"""A struct that is encoded already, and is written without a length. Only for writing."""
 RECORDS: Final = Sized("records", None)
 
 

@@ -147,6 +147,8 @@ class Broker:
         """Internal topics that could not be created, each with the reason."""
         self.check_listeners: Callable[[Mapping[str, str]], None] = lambda dynamic: None
         """Raises UsageError where this node's listeners cannot take these dynamic settings."""
+        self.run_counted: Callable[[Request[Any], Callable[[], Answer]], Answer] = lambda request, work: work()
+        """Runs later work for a parked request. The server counts its time towards the client's quota."""
         self._here: dict[Request[Any], Done] = {}
         self.components = ComponentList()
         timed: list[Component] = [appends, waiting, replicas, self.scrubber, self.cleaner, *self.coordinators, metadata]

@@ -21,6 +21,7 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
@@ -38,7 +39,7 @@ from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.log_rate_limit import LogRateLimit
 from logctl.engine.network.poller import TickLoop
-from logctl.engine.network.throttling import count_time
+from logctl.engine.network.throttling import count_time, run_counted
 from logctl.engine.storage.flusher import Flushed, Flusher, RanTasks, plan_round
 from logctl.wire.schema import Message
 
@@ -77,6 +78,7 @@ class Server:
     ) -> None:
         self.broker = broker
         self.quotas = broker.client_quotas
+        broker.run_counted = partial(run_counted, self)
         self.limits = limits
         self.metrics = Metrics()
         self.now_ms = clock()

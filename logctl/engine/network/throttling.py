@@ -8,10 +8,11 @@ Connections above the quota of their address are closed after the pause, so that
 from __future__ import annotations
 
 import socket
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.produce_fast_path import throttle_last
-from logctl.engine.broker.request import PARKED
+from logctl.engine.broker.request import PARKED, Answer
 
 if TYPE_CHECKING:
     from logctl.engine.broker.quotas.client_quotas import QuotaTable
@@ -66,6 +67,15 @@ def count_time(server: Server, request: Request[Any], table: QuotaTable[QuotaUsa
     pause_ms = 0 if usage is None else _count_time(server, usage, used_ns)
     if answer is not PARKED:
         request.throttle_ms = max(request.throttle_ms, pause_ms)
+
+
+def run_counted(server: Server, request: Request[Any], work: Callable[[], Answer]) -> Answer:
+    """Run a portion of a parked request and count its time. `work` returns None while portions remain."""
+    table, started_ns = server.quotas.time, server.work_ns()
+    answer = work()
+    if table is not None:
+        count_time(server, request, table, server.work_ns() - started_ns, PARKED if answer is None else answer)
+    return answer
 
 
 def uncounted_ns(server: Server) -> int:

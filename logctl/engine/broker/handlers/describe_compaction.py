@@ -12,7 +12,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.partitions.log_dirs import LogPosition
-from logctl.engine.broker.request import Request
+from logctl.engine.broker.portions import FILE_READ_US, Work, in_portions
+from logctl.engine.broker.request import Answer, Request
 from logctl.engine.log.compaction.dirtiness import ACTIVE_SEGMENT, NOTHING, Dirtiness
 from logctl.engine.log.disk import DiskFault
 from logctl.security.acl import AclResource
@@ -33,15 +34,21 @@ API_KEY = 20000
 VERSIONS = (0, 0)
 
 
-def handle(broker: Broker, request: Request[DescribeCompactionRequest], now_ms: int) -> DescribeCompactionResponse:
+def handle(broker: Broker, request: Request[DescribeCompactionRequest], now_ms: int) -> Answer:
+    return in_portions(broker, request, _describe(broker, request, now_ms), now_ms)
+
+
+def _describe(broker: Broker, request: Request[DescribeCompactionRequest], now_ms: int) -> Work:
     named = request.body.topics
     wanted = None if named is None else set(named)
     found: dict[str, list[CompactionPartition]] = {}
-    for replica in broker.replicas:
-        compacts = broker.replicas.config_of(replica.topic).compacts
-        if (compacts if wanted is None else replica.topic in wanted) and broker.shows(
-            request, AclResource.TOPIC, replica.topic
-        ):
+    if wanted is None:
+        replicas = broker.replicas.of_compacted_topics()
+    else:
+        replicas = [replica for replica in broker.replicas if replica.topic in wanted]
+    for replica in replicas:
+        yield FILE_READ_US
+        if not replica.removed and broker.shows(request, AclResource.TOPIC, replica.topic):
             found.setdefault(replica.topic, []).append(_described(broker, replica, now_ms))
     return DescribeCompactionResponse(topics=[CompactionTopic(name, entries) for name, entries in found.items()])
 

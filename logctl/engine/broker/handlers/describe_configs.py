@@ -9,16 +9,19 @@ documentation of a setting says when this node does not act on it.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.configs import describe as described_configs
 from logctl.engine.broker.configs.describe import Shown
-from logctl.engine.broker.request import Request
+from logctl.engine.broker.portions import PORTION_US, Work, in_portions
+from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.config_types import ConfigSource
 from logctl.engine.controller.config_types import ConfigSynonym as Layer
 from logctl.engine.controller.image import ResourceType
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.wire import errors
+from logctl.wire.codec import compile_writer
 from logctl.wire.errors import WireError
 from logctl.wire.messages.describe_configs import (
     DescribeConfigsRequest,
@@ -28,12 +31,22 @@ from logctl.wire.messages.describe_configs import (
     DescribeConfigsResult,
     DescribeConfigsSynonym,
 )
+from logctl.wire.schema import ENCODED, INT32, Message, Writer, array, field
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
 
 API_KEY = 32
 VERSIONS = (1, 4)
+
+_RESOURCE_US: Final = 250
+
+
+class _EncodedResponse(Message, api_key=API_KEY, versions="1-4", flexible="4+"):
+    """A `DescribeConfigsResponse` whose results are encoded already: encoding thousands takes too long for a tick."""
+
+    throttle_time_ms: int = field(INT32, "0+")
+    results: list[bytes] = field(array(ENCODED), "0+")
 
 
 class _Kind(NamedTuple):
@@ -56,8 +69,23 @@ _KINDS: Final = {
 }
 
 
-def handle(broker: Broker, request: Request[DescribeConfigsRequest], now_ms: int) -> DescribeConfigsResponse:
+def handle(broker: Broker, request: Request[DescribeConfigsRequest], now_ms: int) -> Answer:
+    if len(request.body.resources) * _RESOURCE_US > PORTION_US:
+        return in_portions(broker, request, _describe_many(broker, request), now_ms)
     return DescribeConfigsResponse(results=[_result(broker, request, one) for one in request.body.resources])
+
+
+def _describe_many(broker: Broker, request: Request[DescribeConfigsRequest]) -> Work:
+    write, results = _result_writer(request.version), []
+    for asked in request.body.resources:
+        yield _RESOURCE_US
+        results.append(b"".join(write(_result(broker, request, asked))))
+    return _EncodedResponse(results=results)
+
+
+@cache
+def _result_writer(version: int) -> Writer:
+    return compile_writer(DescribeConfigsResult, version, version in DescribeConfigsResponse.flexible)
 
 
 def _result(

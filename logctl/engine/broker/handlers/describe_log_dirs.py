@@ -12,7 +12,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.engine.broker.partitions.log_dirs import LogDir
-from logctl.engine.broker.request import Request
+from logctl.engine.broker.portions import FILE_READ_US, LOOKUP_US, Work, in_portions
+from logctl.engine.broker.request import Answer, Request
 from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -42,11 +43,22 @@ class _Held(NamedTuple):
     described: DescribeLogDirsPartition
 
 
-def handle(broker: Broker, request: Request[DescribeLogDirsRequest], now_ms: int) -> DescribeLogDirsResponse:
+def handle(broker: Broker, request: Request[DescribeLogDirsRequest], now_ms: int) -> Answer:
+    return in_portions(broker, request, _describe(broker, request), now_ms)
+
+
+def _describe(broker: Broker, request: Request[DescribeLogDirsRequest]) -> Work:
+    """Read the sizes of closed logs from the disk, then list all replicas in one tick, so that no move is half seen."""
     asked = request.body.topics
     wanted = None if asked is None else {(topic.topic, number) for topic in asked for number in topic.partitions}
+    closed_sizes = {}
+    for replica in [one for one in broker.replicas if not one.awake and _is_wanted(one, wanted)]:
+        yield FILE_READ_US
+        if not replica.removed:
+            closed_sizes[replica] = _size_bytes(broker, replica)
+    yield LOOKUP_US * len(broker.replicas if wanted is None else wanted)
     held: dict[LogDir, dict[str, list[DescribeLogDirsPartition]]] = {}
-    for one in _held(broker, wanted):
+    for one in _held(broker, wanted, closed_sizes):
         held.setdefault(one.directory, {}).setdefault(one.topic, []).append(one.described)
     return DescribeLogDirsResponse(
         results=[_result(directory, held.get(directory, {})) for directory in broker.replicas.directories]
@@ -57,16 +69,16 @@ def refused(request: Request[DescribeLogDirsRequest], error: WireError) -> Descr
     return DescribeLogDirsResponse(error_code=error.code)
 
 
-def _held(broker: Broker, wanted: Wanted | None) -> Iterator[_Held]:
-    """Only wanted replicas are measured: the size of a closed log is read from the disk."""
+def _is_wanted(replica: Replica, wanted: Wanted | None) -> bool:
+    return wanted is None or (replica.topic, replica.partition) in wanted
 
-    def is_wanted(replica: Replica) -> bool:
-        return wanted is None or (replica.topic, replica.partition) in wanted
 
-    for replica in filter(is_wanted, broker.replicas):
-        described = DescribeLogDirsPartition(replica.partition, _size_bytes(broker, replica), 0, False)
+def _held(broker: Broker, wanted: Wanted | None, closed_sizes: dict[Replica, int]) -> Iterator[_Held]:
+    for replica in (replica for replica in broker.replicas if _is_wanted(replica, wanted)):
+        size = closed_sizes[replica] if replica in closed_sizes else _size_bytes(broker, replica)
+        described = DescribeLogDirsPartition(replica.partition, size, 0, False)
         yield _Held(broker.replicas.log_dir_of(replica), replica.topic, described)
-    for move in (move for move in broker.replicas.moves.all() if is_wanted(move.replica)):
+    for move in (move for move in broker.replicas.moves.all() if _is_wanted(move.replica, wanted)):
         described = DescribeLogDirsPartition(move.replica.partition, move.log.size_bytes, move.lag, True)
         yield _Held(move.target, move.replica.topic, described)
 

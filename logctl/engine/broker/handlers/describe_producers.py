@@ -9,7 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.partition_lookup import replica_of
-from logctl.engine.broker.request import Request
+from logctl.engine.broker.portions import Work, in_portions, log_access_us
+from logctl.engine.broker.request import Answer, Request
 from logctl.engine.log.producers import ProducerStateEntry
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire.errors import WireError
@@ -28,13 +29,19 @@ API_KEY = 61
 VERSIONS = (0, 0)
 
 
-def handle(broker: Broker, request: Request[DescribeProducersRequest], now_ms: int) -> DescribeProducersResponse:
-    return DescribeProducersResponse(
-        topics=[
-            TopicResponse(topic.name, [_partition(broker, request, topic.name, one) for one in topic.partition_indexes])
-            for topic in request.body.topics
-        ]
-    )
+def handle(broker: Broker, request: Request[DescribeProducersRequest], now_ms: int) -> Answer:
+    return in_portions(broker, request, _describe(broker, request), now_ms)
+
+
+def _describe(broker: Broker, request: Request[DescribeProducersRequest]) -> Work:
+    topics = []
+    for topic in request.body.topics:
+        partitions = []
+        for number in topic.partition_indexes:
+            yield log_access_us(broker, topic.name, number)
+            partitions.append(_partition(broker, request, topic.name, number))
+        topics.append(TopicResponse(topic.name, partitions))
+    return DescribeProducersResponse(topics=topics)
 
 
 def refused(request: Request[DescribeProducersRequest], error: WireError) -> DescribeProducersResponse:

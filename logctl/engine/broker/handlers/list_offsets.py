@@ -14,11 +14,13 @@ stable offset. A search in remote storage may take `timeout_ms`, or without that
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.partition_lookup import replica_of
 from logctl.engine.broker.partitions.purgatory import DelayedOperation, WatchKey
 from logctl.engine.broker.partitions.replica import Replica
+from logctl.engine.broker.portions import FILE_READ_US, Work, in_portions, log_access_us
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.engine.broker.tiering.faults import ReadPending
 from logctl.engine.log.disk import DiskFault
@@ -70,12 +72,16 @@ class FoundOffset(NamedTuple):
 
 
 NOTHING: Final = FoundOffset()
-_UNANSWERED: Final = WireError(errors.REQUEST_TIMED_OUT)
 
 
 def handle(broker: Broker, request: Request[ListOffsetsRequest], now_ms: int) -> Answer:
+    return in_portions(broker, request, _list(broker, request, now_ms), now_ms)
+
+
+def _list(broker: Broker, request: Request[ListOffsetsRequest], now_ms: int) -> Work:
     listing = OffsetListing(broker, request)
-    if listing.is_complete() or broker.tier is None:
+    yield from listing.look_up()
+    if broker.tier is None or listing.is_complete():  # a remote read may have ended between two portions
         return listing.response
     timeout_ms = request.body.timeout_ms
     timeout_ms = timeout_ms if timeout_ms > 0 else broker.settings.integer("remote.list.offsets.request.timeout.ms")
@@ -99,17 +105,26 @@ class OffsetListing:
     def __init__(self, broker: Broker, request: Request[ListOffsetsRequest]) -> None:
         self.broker = broker
         self.request = request
-        self.response = refused(request, _UNANSWERED)
+        self.response = ListOffsetsResponse()
         self.lookups: dict[Replica, OffsetLookup] = {}
-        self._open = [
-            (topic.name, asked, answer)
-            for topic, answers in zip(request.body.topics, self.response.topics, strict=True)
-            for asked, answer in zip(topic.partitions, answers.partitions, strict=True)
-        ]
-        self._times_named = Counter((topic, asked.partition_index) for topic, asked, _ in self._open)
+        self._open: list[tuple[str, ListOffsetsPartition, ListOffsetsPartitionResponse]] = []
+        self._times_named = Counter(
+            (topic.name, asked.partition_index) for topic in request.body.topics for asked in topic.partitions
+        )
+
+    def look_up(self) -> Iterator[int]:
+        """Try each partition once, after yielding its cost."""
+        for topic in self.request.body.topics:
+            answers = [_failed(asked, errors.REQUEST_TIMED_OUT) for asked in topic.partitions]
+            self.response.topics.append(ListOffsetsTopicResponse(topic.name, answers))
+            for asked, answer in zip(topic.partitions, answers, strict=True):
+                search_us = 0 if asked.timestamp in (EARLIEST, LATEST) else FILE_READ_US
+                yield log_access_us(self.broker, topic.name, asked.partition_index) + search_us
+                if not self._answer(topic.name, asked, answer):
+                    self._open.append((topic.name, asked, answer))
 
     def is_complete(self) -> bool:
-        """Answer what can be answered now."""
+        """Try the partitions that wait for remote storage again, and return whether all are answered."""
         self._open = [partition for partition in self._open if not self._answer(*partition)]
         return not self._open
 

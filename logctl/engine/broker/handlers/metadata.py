@@ -11,11 +11,12 @@ saves the client a request.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from logctl.engine.broker.auto_creation import create_missing
 from logctl.engine.broker.endpoints import controller_shown, endpoint_for
+from logctl.engine.broker.portions import LOOKUP_US, Work, in_portions
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.engine.controller.image import Image, PartitionRegistration, TopicImage
 from logctl.engine.controller.names import INTERNAL_TOPICS, why_absent
@@ -43,7 +44,7 @@ NO_LEADER = -1
 def handle(broker: Broker, request: Request[MetadataRequest], now_ms: int) -> Answer:
     asked = request.body.topics
     if asked is None or (request.version == 0 and not asked):
-        return _response(broker, request, _every_topic(broker, request))
+        return in_portions(broker, request, _respond(broker, request, _every_topic(broker, request)), now_ms)
     objection = _objection(asked, request.version)
     if objection:
         return _refused(broker, asked, objection)
@@ -52,13 +53,23 @@ def handle(broker: Broker, request: Request[MetadataRequest], now_ms: int) -> An
     missing = [name for name in absent if broker.may_with_topic(request, AclOperation.CREATE, name)]
     forbidden = dict.fromkeys(set(absent) - set(missing), errors.TOPIC_AUTHORIZATION_FAILED)
     if not missing:
-        return _response(broker, request, _asked_topics(broker, request, asked, forbidden))
+        topics = _asked_topics(broker, request, asked, forbidden)
+        return in_portions(broker, request, _respond(broker, request, topics), now_ms)
 
     def created(failures: dict[str, int]) -> None:
         broker.reply(request, _response(broker, request, _asked_topics(broker, request, asked, failures | forbidden)))
 
     create_missing(broker, missing, created)
     return PARKED
+
+
+def _respond(broker: Broker, request: Request[MetadataRequest], topics: Iterator[MetadataResponseTopic]) -> Work:
+    """Build the response. Its brokers and all its topics are from the image of the first tick."""
+    response = _response(broker, request, ())
+    for topic in topics:
+        response.topics.append(topic)
+        yield LOOKUP_US + len(topic.partitions)
+    return response
 
 
 def _objection(asked: list[MetadataRequestTopic], version: int) -> int:
@@ -91,10 +102,10 @@ def _to_create(broker: Broker, request: Request[MetadataRequest], asked: list[Me
     return [name for name in absent if broker.shows(request, AclResource.TOPIC, name)]
 
 
-def _every_topic(broker: Broker, request: Request[MetadataRequest]) -> list[MetadataResponseTopic]:
+def _every_topic(broker: Broker, request: Request[MetadataRequest]) -> Iterator[MetadataResponseTopic]:
     image = broker.metadata.image
     found = (topic for topic in image.topics.values() if broker.shows(request, AclResource.TOPIC, topic.name))
-    return [_described(broker, request, image, topic) for topic in found]
+    return (_described(broker, request, image, topic) for topic in found)
 
 
 def _may_describe(broker: Broker, request: Request[Any], name: str) -> bool:
@@ -103,10 +114,10 @@ def _may_describe(broker: Broker, request: Request[Any], name: str) -> bool:
 
 def _asked_topics(
     broker: Broker, request: Request[MetadataRequest], asked: list[MetadataRequestTopic], failures: dict[str, int]
-) -> list[MetadataResponseTopic]:
+) -> Iterator[MetadataResponseTopic]:
     image = broker.metadata.image
     unique = {(one.topic_id if one.name is None else one.name): one for one in asked}
-    return [_asked_topic(broker, request, image, one, failures) for one in unique.values()]
+    return (_asked_topic(broker, request, image, one, failures) for one in unique.values())
 
 
 def _asked_topic(
