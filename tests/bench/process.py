@@ -15,6 +15,11 @@ def cpu_s(pid: int) -> float:
     return sum(map(int, fields[11:15])) / _TICKS_PER_S
 
 
+def main_thread_cpu_ms(pid: int) -> float:
+    """Return the time that the main thread has run, to within a tick of the scheduler."""
+    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e6
+
+
 def machine_busy_s() -> float:
     """What all processors have worked since the machine began, this process and all others."""
     user, nice, system, _, _, irq, softirq = map(int, Path("/proc/stat").read_text().split(maxsplit=8)[1:8])
