@@ -530,7 +530,7 @@ def test_only_groups_that_are_known_to_be_idle_are_listed_and_deleted(
     assert "not idle" in logctl("group", "delete", group.name, "--idle", "1h", "-y").err
     assert idle("1ms") == [group.name]
     with monkeypatch.context() as of_service:
-        of_service.setattr("logctl.services.sql.model.status.GROUP_PREFIX", group.name)
+        of_service.setattr("logctl.admin.groups.idle_groups.group_prefixes", lambda: (group.name,))
         for verb in (["list"], ["delete", "-y"]):
             assert f"still needs its offsets: {group.name}" in logctl("group", *verb, group.name, "--idle", "1ms").err
     with monkeypatch.context() as unreadable:
