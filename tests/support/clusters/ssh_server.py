@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -94,7 +95,8 @@ class SshServer:
         assert self._process is not None
         pid = self._process.pid
         for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
-            os.kill(int(child), how)
+            with suppress(ProcessLookupError):  # a connection through a jump host ends with the outer connection
+                os.kill(int(child), how)
 
     def crash(self) -> None:
         """End the server and its connections."""
