@@ -1,6 +1,5 @@
 """What is kept of a group from one sample to the next: its offsets, and how long each position has stood still.
 
-Offsets are kept in flat arrays, which equal samples share, so that a hundred thousand partitions need little memory.
 A *consumer* is a member. All partitions without a member count as one more consumer, because a job may assign
 partitions to itself.
 """
@@ -9,17 +8,17 @@ from __future__ import annotations
 
 import math
 from array import array
-from bisect import bisect_right
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass
 from statistics import median_low
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.rebalances import Rebalances
 from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, thin
 from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
+from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.admin.topics.streams_ownership import is_purged_by
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.client.positions import TopicPartition
@@ -27,7 +26,6 @@ from logctl.client.positions import TopicPartition
 if TYPE_CHECKING:
     from logctl.admin.groups.commit_times import RecentCommits
 
-UNKNOWN: Final = -1
 CRASH_LOOP_OWNERS: Final = 3
 _DOWNTIME_S: Final = 25.0
 """A consumer that starts after this time without members gets the whole patience."""
@@ -37,16 +35,6 @@ _AGING_S: Final = 20.0
 _SHORT_GAP_S: Final = 50.0
 """Up to this time between two samples, a failed read is likelier a slow answer than an outage."""
 _WAITS_KEPT: Final = 16
-
-
-class GroupSample(NamedTuple):
-    """A group's offsets in the order of its partitions. `written`: the ends with the records of open transactions."""
-
-    at_s: float
-    committed: array[int]
-    ends: array[int]
-    written: array[int]
-    is_rebalancing: bool
 
 
 @dataclass(slots=True)
@@ -75,7 +63,7 @@ class GroupHistory:
 
     def __init__(self, lag: GroupLag) -> None:
         self.lag = lag
-        self.samples: list[GroupSample] = []
+        self.timeline = Timeline()
         self.standstills: dict[TopicPartition, Standstill] = {}
         self.rewinds: dict[TopicPartition, tuple[int, float]] = {}
         """The offset from which a position went back, and when."""
@@ -106,8 +94,11 @@ class GroupHistory:
         """The group could not be read since the latest sample."""
         self._step_s = 0.0
         self._losses: dict[TopicPartition, tuple[int, float]] = {}
-        self._places: list[TopicPartition] = []
         self._waits_s: deque[float] = deque(maxlen=_WAITS_KEPT)
+
+    @property
+    def samples(self) -> list[OffsetSample]:
+        return self.timeline.samples
 
     @property
     def interval_s(self) -> float:
@@ -143,19 +134,6 @@ class GroupHistory:
             if record.offset < self.first_ends.get(place, 0):
                 self.first_ends[place] = record.offset
                 self.standstills.setdefault(place, Standstill(is_from_start=True, written_ms=record.timestamp_ms))
-
-    def age_s(self, index: int, offset: int) -> float:
-        """Estimate for how long a partition has held this offset. The end offsets decide, because producers may set
-        any timestamp. Before the first sample, the partition is taken to have grown as it has since."""
-        samples, last = self.samples, self.samples[-1]
-        number = bisect_right(samples, offset, key=lambda sample: sample.ends[index])
-        if number == len(samples):
-            return 0.0
-        first = samples[number]
-        if number and samples[number - 1].ends[index] != UNKNOWN:
-            return last.at_s - first.at_s
-        grown = last.ends[index] - first.ends[index]
-        return (last.at_s - first.at_s) * (last.ends[index] - offset) / grown if grown > 0 else math.inf
 
     def aging(self, place: TopicPartition) -> float:
         """Return the seconds by which a moving position's time lag grows in a second; 0 if it does not."""
@@ -202,37 +180,18 @@ class GroupHistory:
 
     def _add_sample(self, at_s: float) -> None:
         rows, group = self.lag.partitions, self.lag.group
-        if (places := [entry[:2] for entry in rows]) != self._places:
-            self._rearrange(places)
         committed = array("q", [UNKNOWN if entry.committed is None else entry.committed for entry in rows])
         ends = array("q", [UNKNOWN if entry.end is None else entry.end for entry in rows])
         written = array("q", [entry.log_end or end for entry, end in zip(rows, ends, strict=True)])
-        if self.samples:
-            last = self.samples[-1]
-            committed = last.committed if committed == last.committed else committed
-            ends = last.ends if ends == last.ends else ends
         is_rebalancing = bool(group.members) and group.is_rebalancing
-        self.samples.append(GroupSample(at_s, committed, ends, ends if written == ends else written, is_rebalancing))
-
-    def _rearrange(self, places: list[TopicPartition]) -> None:
-        """Bring the earlier samples into the order of these partitions."""
-        indexes = {place: index for index, place in enumerate(self._places)}
-        self._places = places
-
-        def arranged(column: array[int]) -> array[int]:
-            return array("q", [column[indexes[place]] if place in indexes else UNKNOWN for place in places])
-
-        self.samples = [
-            GroupSample(at_s, arranged(committed), arranged(ends), arranged(written), is_rebalancing)
-            for at_s, committed, ends, written, is_rebalancing in self.samples
-        ]
+        self.timeline.add([entry[:2] for entry in rows], OffsetSample(at_s, committed, ends, written, is_rebalancing))
 
     def _follow_moves(self, at_s: float, earlier: GroupLag) -> None:
         """End the standstills of the positions that have moved, and add the time since the last sample to the rest."""
         before = {entry[:2]: entry for entry in earlier.partitions}
         oldest_s: dict[str | None, float] = {}  # by consumer, the age of the oldest record that it has just committed
         waits_s, standing = [], []
-        for index, (place, entry) in enumerate(zip(self._places, self.lag.partitions, strict=True)):
+        for index, (place, entry) in enumerate(zip(self.timeline.places, self.lag.partitions, strict=True)):
             old = before.get(place)
             offset = old.committed if old else None
             if entry.committed == offset:
@@ -255,7 +214,9 @@ class GroupHistory:
                 waits_s.append(standstill.still_s)
             self._note_jump(index, old or entry, entry)
             self._add_record_time(at_s, entry)
-            age_s = self.age_s(index, self.first_ends.get(place, entry.start or 0) if offset is None else offset)
+            age_s = self.timeline.age_s(
+                index, self.first_ends.get(place, entry.start or 0) if offset is None else offset
+            )
             age_s = math.inf if offset is None and entry.committed <= self.first_ends.get(place, -1) else age_s
             oldest_s[consumer_of(entry)] = max(age_s, oldest_s.get(consumer_of(entry), 0.0))
         if waits_s:
@@ -310,7 +271,7 @@ class GroupHistory:
         standstills, first_ends, held_since = {}, {}, {}
         members = self.lag.group.members
         joining = members[0] if len(members) == 1 else None  # a crash loop is seldom seen with an assignment
-        for place, entry in zip(self._places, self.lag.partitions, strict=True):
+        for place, entry in zip(self.timeline.places, self.lag.partitions, strict=True):
             unread = entry.lag
             if entry.committed is None:
                 first_end = self.first_ends.get(place, entry.end if entry.member else None)

@@ -28,9 +28,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.history import (
     CRASH_LOOP_OWNERS,
-    UNKNOWN,
     GroupHistory,
-    GroupSample,
     Standstill,
     consumer_of,
 )
@@ -40,6 +38,7 @@ from logctl.admin.groups.lag.trend import TREND_S, LagPoint, SlowWord, latest_un
 from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
 from logctl.admin.groups.lag.words import Progress
 from logctl.admin.listings.units import duration_text
+from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample
 from logctl.admin.wording import counted
 from logctl.client.admin.group_kinds import classic_subscriptions, topics_read
 from logctl.client.positions import TopicPartition
@@ -78,9 +77,9 @@ class _Pace(NamedTuple):
     """A consumer's progress. `reads`, `writes`: the samples between which the rates are taken. `gain`: the records a
     second by which the lag shrinks."""
 
-    reads: tuple[GroupSample, GroupSample]
+    reads: tuple[OffsetSample, OffsetSample]
     reads_s: float
-    writes: tuple[GroupSample, GroupSample]
+    writes: tuple[OffsetSample, OffsetSample]
     lag: int
     gain: float
     has_moved: bool
@@ -228,7 +227,8 @@ class GroupRules:
             reason = f"the group has never committed, although at least {unread} arrived in {span}"
         reason += _STALL_TEXTS.get(progress, "")
         progress = "never-committed" if entry.committed is None and progress != "rebalancing" else progress
-        return LagVerdict("stalled", reason, never=True, still_s=still_s, progress=progress)
+        blames = progress in ("stuck-partition", "restarting") or still_s >= MAX_POLL_S
+        return LagVerdict("stalled", reason, never=True, still_s=still_s, progress=progress, blames_record=blames)
 
     def _earlier_still_s(self, entry: PartitionLag, standstill: Standstill) -> float:
         """Return how long the position has stood by the times of its record and of the group's commits."""
@@ -300,7 +300,7 @@ class GroupRules:
         age_s = self._record_age_s(entry)
         if not standstill.is_from_start:
             is_new = age_s is not None and age_s <= self._interval_s and len(self._history.samples) > 1
-            return (is_new and self._is_written) or self._history.age_s(
+            return (is_new and self._is_written) or self._history.timeline.age_s(
                 index, entry.committed or 0
             ) <= self._allowance_s
         interval_s = self._commits.interval_s if self._commits else None
@@ -370,7 +370,7 @@ class GroupRules:
         )
 
     @cached_property
-    def _samples_by_time(self) -> dict[float, GroupSample]:
+    def _samples_by_time(self) -> dict[float, OffsetSample]:
         return {sample.at_s: sample for sample in self._history.samples}
 
     def _has_backlog(self, indexes: Sequence[int]) -> bool:
@@ -433,7 +433,7 @@ def _catching_up(index: int, pace: _Pace) -> LagVerdict:
     return LagVerdict("ok", reason, catch_up_s=catch_up_s, progress="catching-up")
 
 
-def _points(samples: Sequence[GroupSample], indexes: Sequence[int]) -> list[LagPoint]:
+def _points(samples: Sequence[OffsetSample], indexes: Sequence[int]) -> list[LagPoint]:
     """Return the sums over these partitions, since an offset was last unknown or went back."""
     points: list[LagPoint] = []
     later = None

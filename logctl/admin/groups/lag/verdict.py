@@ -48,6 +48,8 @@ class LagVerdict(NamedTuple):
     """Further samples will decide the verdict."""
     is_confirmed: bool = True
     """False while a stopped group may only be restarting."""
+    blames_record: bool = False
+    """The next record is the likely cause of a stall."""
 
     @property
     def lag_rate(self) -> float | None:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.dead_letters import TOPIC_SETTING
-from logctl.admin.groups.lag.verdict import MAX_POLL_S
 from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MORE_MEMBERS, STALL_ADVICE
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
 from logctl.admin.health.causes.emergency_limits import restoring_remedies
@@ -69,8 +68,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
 
 
 def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
-    """Return the cause for stalled partitions. A skip is offered only where the record is the likely fault: the
-    consumer reads other partitions, restarts at this record, or has taken longer than a poll may."""
+    """Return the cause for stalled partitions. A skip is offered only where the record is the likely fault."""
     stuck = [judged for judged in backlog.partitions if judged[1].word == "stalled"]
     if not stuck:
         return None
@@ -79,10 +77,9 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     if verdict.progress == "stuck-consumer":
         hint += "; the consumer commits in none of its partitions, so it may also hang or have stopped polling"
     remedies = _record_remedies(backlog, entry)
-    is_at_fault = verdict.progress in ("stuck-partition", "restarting") or verdict.still_s >= MAX_POLL_S
     if verdict.progress in STALL_ADVICE:
         remedies = [read_remedy("show the group's members", ["group", "members", *positional(backlog.group)])]
-    elif is_at_fault and entry.oldest_offset is not None and not entry.is_shared:
+    elif verdict.blames_record and entry.oldest_offset is not None and not entry.is_shared:
         remedies.append(
             _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
         )

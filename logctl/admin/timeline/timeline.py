@@ -1,0 +1,72 @@
+"""The timeline of some partitions: their end offsets, and a group's commits, at a series of times.
+
+Offsets are kept in flat arrays, which equal samples share, so that a hundred thousand partitions need little memory.
+"""
+
+from __future__ import annotations
+
+import math
+from array import array
+from bisect import bisect_right
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from logctl.client.positions import TopicPartition
+
+UNKNOWN: Final = -1
+
+
+class OffsetSample(NamedTuple):
+    """The offsets at one time, in the order of the partitions. `written`: the ends with the records of open
+    transactions."""
+
+    at_s: float
+    committed: array[int]
+    ends: array[int]
+    written: array[int]
+    is_rebalancing: bool = False
+
+
+class Timeline:
+    """Samples in the order of their times, which are those of any one clock."""
+
+    def __init__(self) -> None:
+        self.places: Sequence[TopicPartition] = []
+        self.samples: list[OffsetSample] = []
+
+    def add(self, places: Sequence[TopicPartition], sample: OffsetSample) -> None:
+        """Append a sample of these partitions. Earlier samples lose the other partitions."""
+        if places != self.places:
+            self._rearrange(places)
+        at_s, committed, ends, written, is_rebalancing = sample
+        if self.samples:
+            last = self.samples[-1]
+            committed = last.committed if committed == last.committed else committed
+            ends = last.ends if ends == last.ends else ends
+        self.samples.append(OffsetSample(at_s, committed, ends, ends if written == ends else written, is_rebalancing))
+
+    def age_s(self, index: int, offset: int) -> float:
+        """Estimate for how long a partition has held this offset. The end offsets decide, because producers may set
+        any timestamp. Before the first sample, the partition is taken to have grown as it has since."""
+        samples, last = self.samples, self.samples[-1]
+        number = bisect_right(samples, offset, key=lambda sample: sample.ends[index])
+        if number == len(samples):
+            return 0.0
+        first = samples[number]
+        if number and samples[number - 1].ends[index] != UNKNOWN:
+            return last.at_s - first.at_s
+        grown = last.ends[index] - first.ends[index]
+        return (last.at_s - first.at_s) * (last.ends[index] - offset) / grown if grown > 0 else math.inf
+
+    def _rearrange(self, places: Sequence[TopicPartition]) -> None:
+        """Bring the samples into the order of these partitions."""
+        indexes = {place: index for index, place in enumerate(self.places)}
+        self.places = places
+
+        def arranged(column: array[int]) -> array[int]:
+            return array("q", [column[indexes[place]] if place in indexes else UNKNOWN for place in places])
+
+        self.samples = [
+            OffsetSample(at_s, arranged(committed), arranged(ends), arranged(written), is_rebalancing)
+            for at_s, committed, ends, written, is_rebalancing in self.samples
+        ]
