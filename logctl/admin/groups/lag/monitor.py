@@ -9,6 +9,7 @@ from typing import Final
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag.measure import TIME_LAG_PARTITIONS_MAX, GroupLag, lag_of_groups, with_transactions
 from logctl.admin.groups.lag.model import JudgedGroup, LagModel
+from logctl.admin.groups.lag.past import complete_histories
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.quotas import QuotaTracker
 from logctl.admin.groups.lag.rules import LagLimits
@@ -20,9 +21,6 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 _PROBE_EVERY_S: Final = 10.0
-_JOIN_MS: Final = 10_000
-"""A new member may skip the records of this time, before it has looked up the end."""
-_RETRY_COMMITS_S: Final = 60.0
 
 
 class LagMonitor:
@@ -95,18 +93,8 @@ class LagMonitor:
 
     def probe(self, lags: Sequence[GroupLag], probes: ClusterProbes) -> None:
         """Read what explains the lag in the latest sample. A group's earlier commits are read once."""
-        at_s, histories = self._clock(), self._model.histories
-        lagging = {name: history for name, history in histories.items() if history.standstills or history.unstarted}
-        if names := [name for name, history in lagging.items() if not history.commits and history.retry_s <= at_s]:
-            commits = probes.recent_commits(names)
-            for name in names:
-                lagging[name].commits, lagging[name].retry_s = commits.get(name), at_s + _RETRY_COMMITS_S
-                if name in commits and (places := lagging[name].unstarted):
-                    lagging[name].add_first_unread(probes.first_written(places, commits[name].changed_ms + _JOIN_MS))
-        standing = [history for history in lagging.values() if history.may_wait_for_cluster]
-        outages = probes.outages([history.lag.group.name for history in standing]) if standing else {}
-        for name, history in histories.items():
-            history.outage = outages.get(name)
+        at_s = self._clock()
+        complete_histories(self._model, probes, at_s)
         running = [lag for lag in lags if lag.group.members and self._model.has_unread(lag)]
         if running and self.looks > 1 and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
