@@ -34,7 +34,7 @@ from logctl.client.admin.share_windows import GivenUp, ReportedWindow
 
 
 def test_a_stalled_group_leads_to_its_record():
-    [cause] = causes(backlogs=[backlog("stalled", progress="stuck-partition")])
+    [cause] = causes(backlogs=[backlog("stalled", blames_record=True)])
     assert cause["detail"] == "at orders:1 offset 5,078, 1,000 records unread (+4/s)"
     assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
     assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
@@ -45,7 +45,7 @@ def test_a_stalled_group_leads_to_its_record():
 def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
     member = MEMBER if word == "stalled" else None
     [cause] = causes(
-        backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start, still_s=300)]
+        backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start, blames_record=True)]
     )
     assert commands(cause)[0] == "sql query describe CSAS_BIG_1A2B3C"
     assert not any("reset" in text or "skip" in text for text in (cause["hint"], *commands(cause)))
@@ -59,9 +59,9 @@ def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
 
 
 def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
-    [cause] = causes(backlogs=[backlog("stalled", progress="restarting", offset=5079)])
+    [cause] = causes(backlogs=[backlog("stalled", blames_record=True, offset=5079)])
     assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
-    assert labels(causes(backlogs=[backlog("stalled", progress="restarting", offset=None)])[0]) == [
+    assert labels(causes(backlogs=[backlog("stalled", blames_record=True, offset=None)])[0]) == [
         "show the next unread record"
     ]
 
@@ -75,7 +75,7 @@ def test_no_skip_is_offered_while_the_record_may_be_good(group):
 
 
 def test_a_group_name_stays_one_argument():
-    [cause] = causes(backlogs=[backlog("stalled", name="--all; rm x", still_s=300)])
+    [cause] = causes(backlogs=[backlog("stalled", name="--all; rm x", blames_record=True)])
     assert shlex.split(commands(cause)[1])[-2:] == ["--", "--all; rm x"]
 
 
