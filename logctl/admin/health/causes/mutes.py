@@ -1,23 +1,18 @@
-"""Mutes: causes that the operator has set aside for a time, kept in a file on this machine.
+"""Mutes: causes that the operator has set aside for a time.
 
-A mute belongs to a cluster id, so it applies with or without a context. It changes only how a cause is shown: verdicts,
-exit codes and the gates of changes ignore it.
+A mute changes only how a cause is shown: verdicts, exit codes and the gates of changes ignore it.
 """
 
 from __future__ import annotations
 
-import fcntl
-import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.contexts.declarations import DeclarationStore
 from logctl.admin.health.causes.model import KINDS, LEVELS, Cause, Level
 from logctl.admin.wording import listed
-from logctl.common.atomic_write import atomic_write
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.folders import NoHome, state_home
 
 _LONGEST_DAYS: Final = 3650
 _SAMPLED_KINDS: Final = ("group-stalled", "group-stopped", "group-falling-behind")
@@ -80,10 +75,7 @@ def with_mutes(causes: Iterable[Cause], mutes: Mapping[str, Mute]) -> list[Cause
 
 def read_mutes(cluster_id: str | None, now_ms: int) -> dict[str, Mute]:
     """Return the cluster's mutes that are in force, by name. Raises OperationFailed if the file cannot be read."""
-    try:
-        return _read(_path(), now_ms).get(cluster_id or "", {})
-    except NoHome:
-        return {}
+    return {name: mute for name, mute in _STORE.read(cluster_id).items() if mute.until_ms > now_ms}
 
 
 def batch_jobs(cluster_id: str | None, now_ms: int) -> set[str]:
@@ -103,38 +95,7 @@ def change_mutes(
     cluster_id: str | None, now_ms: int, *, add: Iterable[Mute] = (), remove: Collection[str] = ()
 ) -> None:
     """Add and remove mutes of the cluster, and drop all expired mutes. Raises LogctlError."""
-    if not cluster_id:
-        raise OperationFailed("mutes are stored by cluster id, and this cluster reports no id")
-    path = _path()
-    try:
-        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with open(path.with_suffix(".lock"), "a") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            clusters = _read(path, now_ms)
-            kept = {name: mute for name, mute in clusters.get(cluster_id, {}).items() if name not in remove}
-            clusters[cluster_id] = kept | {mute.name: mute for mute in add}
-            stored = {key: [mute._asdict() for mute in mutes.values()] for key, mutes in clusters.items() if mutes}
-            atomic_write(path, json.dumps(stored, indent=2) + "\n", 0o600, durable=True)
-    except OSError as error:
-        hint = "make the folder writable, or set XDG_STATE_HOME to a writable folder"
-        raise OperationFailed(f"cannot write the mutes to {path}: {error.strerror}", hint) from None
-
-
-def _path() -> Path:
-    return state_home() / "mutes.json"
-
-
-def _read(path: Path, now_ms: int) -> dict[str, dict[str, Mute]]:
-    try:
-        return {
-            cluster_id: {mute.name: mute for mute in map(_parsed, entries) if mute.until_ms > now_ms}
-            for cluster_id, entries in json.loads(path.read_bytes()).items()
-        }
-    except (FileNotFoundError, NotADirectoryError):
-        return {}
-    except (OSError, ValueError, TypeError, KeyError, AttributeError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "the file is damaged"
-        raise OperationFailed(f"cannot read the mutes in {path}: {reason}", "repair or delete the file") from None
+    _STORE.change(cluster_id, add=add, remove=remove, is_in_force=lambda mute: mute.until_ms > now_ms)
 
 
 def _parsed(entry: Mapping[str, Any]) -> Mute:
@@ -142,3 +103,6 @@ def _parsed(entry: Mapping[str, Any]) -> Mute:
     if tuple(map(type, mute)) != (str, int, str, int, str) or mute.severity not in LEVELS:
         raise ValueError(entry)
     return mute
+
+
+_STORE: Final = DeclarationStore("mutes", _parsed)
