@@ -7,14 +7,14 @@ offsets can be undone by the same action: with the offset before, or None where 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any, NotRequired, TypedDict
 
 from logctl.admin.changes.action import action
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
-from logctl.admin.groups.lag.measure import positions_of
+from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import delete_group, describe
 from logctl.client.admin.offsets import alter_offsets, delete_offsets
@@ -54,7 +54,7 @@ def group_states(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
     return ObservedStates(states, failures)
 
 
-def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
+def _state(group: Group, topics: StoredOffsets) -> dict[str, Any]:
     reads = {
         key((topic, number)): member.sentence
         for member in group.members
@@ -66,7 +66,7 @@ def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
         "state": group.state,
         "members": [member.sentence for member in group.members],
         "reads": reads,
-        "offsets": offsets_by_key(group, topics),
+        "offsets": offsets_by_key(topics),
     }
 
 

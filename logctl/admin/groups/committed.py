@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any
-
-from logctl.client.admin.group_kinds import SHARE, Group
+from logctl.admin.groups.stored_offsets import StoredOffsets
 from logctl.client.positions import TopicPartition
 
 
@@ -20,11 +17,7 @@ def place(name: str) -> TopicPartition:
     return topic, int(number)
 
 
-def offsets_by_key(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, int]:
-    """Return the group's offsets by partition key. `topics`: the group's part of `positions_of`."""
-    offsets = {
-        key((topic, entry.partition_index)): entry.start_offset if group.kind == SHARE else entry.committed_offset
-        for topic, entries in topics.items()
-        for entry in entries
-    }
+def offsets_by_key(topics: StoredOffsets) -> dict[str, int]:
+    """Return a group's offsets by partition key."""
+    offsets = {key((topic, entry.partition)): entry.offset for topic, entries in topics.items() for entry in entries}
     return {name: offset for name, offset in sorted(offsets.items()) if offset >= 0}

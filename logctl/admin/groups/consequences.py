@@ -11,7 +11,8 @@ from logctl.admin.changes.snapshot import State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.changes import Offsets, observe_groups
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.operations import positions
 from logctl.admin.groups.peek import records_between
 from logctl.admin.groups.self_assigned import still_committing
@@ -203,7 +204,7 @@ def of_removed_members(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 def _uncommitted(entry: PartitionLag) -> int:
     """Return how many records members may have received without committing or acknowledging them."""
-    return entry.window.acquired if entry.window else count_unread([entry]).total
+    return entry.share.window.acquired if entry.share.window else count_unread([entry]).total
 
 
 def _removed(lag: GroupLag, member_ids: Iterable[str]) -> Consequence:

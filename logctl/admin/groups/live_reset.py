@@ -15,7 +15,7 @@ from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.groups import unknown_group
-from logctl.admin.groups.lag.measure import positions_of
+from logctl.admin.groups.stored_offsets import positions_of
 from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
@@ -74,7 +74,7 @@ def _due(
     positions = positions_of(coordinators, {group.name: group}, failures, deadline)
     if group.name not in positions:
         raise failures[group.name]
-    now = offsets_by_key(group, positions[group.name])
+    now = offsets_by_key(positions[group.name])
     return {at: new for at, new in wanted.items() if not before.get(key(at), new) < new <= now.get(key(at), -1)}
 
 

@@ -97,8 +97,8 @@ def _place(peeked: Peeked, number: int) -> _Place:
     entry = peeked.entry
     if entry.is_shared and not entry.lag:
         return "read"
-    if entry.front_until is not None:
-        return "unknown" if peeked.unread[number].offset <= entry.front_until else "later"
+    if entry.share.front_until is not None:
+        return "unknown" if peeked.unread[number].offset <= entry.share.front_until else "later"
     return "later" if number else "next"
 
 

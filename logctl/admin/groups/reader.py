@@ -17,8 +17,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from logctl.admin.groups.lag.measure import positions_of
 from logctl.admin.groups.operations import is_live, live_group
+from logctl.admin.groups.stored_offsets import positions_of
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
 from logctl.client.consuming.consumer import Consumer
@@ -146,7 +146,7 @@ class GroupReader:
         for failure in failures.values():
             raise failure
         return {
-            (topic, entry.partition_index): entry.committed_offset
+            (topic, entry.partition): entry.offset
             for topic, entries in positions.get(self._group, {}).items()
             for entry in entries
         }

@@ -49,7 +49,7 @@ class SharePartitionFigures(ShareFigures):
 
 
 def partition_figures(entry: PartitionLag) -> SharePartitionFigures:
-    window = entry.window
+    window = entry.share.window
     return {
         **group_figures([entry]),
         "window": window and window.end - window.start,
@@ -62,10 +62,10 @@ def partition_figures(entry: PartitionLag) -> SharePartitionFigures:
 def front_record(entry: PartitionLag) -> FrontRecord | None:
     if not entry.lag or entry.committed is None:
         return None
-    window = entry.window
+    window = entry.share.window
     return {
         "offset": entry.committed,
-        "offset_until": entry.front_until,
+        "offset_until": entry.share.front_until,
         "state": window and (window.front_state or "available"),
         "delivery_count": window and window.front_delivery_count,
         "member": window and window.front_member_id,
@@ -76,8 +76,8 @@ def front_record(entry: PartitionLag) -> FrontRecord | None:
 def group_figures(partitions: Sequence[PartitionLag]) -> ShareFigures:
     """Return the sums. Those of windows are unknown unless each partition with a lag has a window."""
     given_up = _given_up_total(partitions)
-    windows = [entry.window for entry in partitions if entry.window]
-    if not windows or any(entry.lag and not entry.window for entry in partitions):
+    windows = [entry.share.window for entry in partitions if entry.share.window]
+    if not windows or any(entry.lag and not entry.share.window for entry in partitions):
         return {"waiting": None, "in_flight": None, "available_again": None, "redelivered": None, "given_up": given_up}
     return {
         "waiting": sum(entry.waiting or 0 for entry in partitions),
@@ -90,13 +90,15 @@ def group_figures(partitions: Sequence[PartitionLag]) -> ShareFigures:
 
 def _given_up_total(partitions: Sequence[PartitionLag]) -> int | None:
     """Return the sum of the reported counts, but 0 only if every partition's count is reported."""
-    counts = [entry.given_up.records for entry in partitions if entry.given_up is not None]
+    counts = [entry.share.given_up.records for entry in partitions if entry.share.given_up is not None]
     return sum(counts) if any(counts) or 0 < len(counts) == len(partitions) else None
 
 
 def latest_given_up(partitions: Sequence[PartitionLag]) -> tuple[PartitionLag, GivenUp] | None:
     """Return the partition in which a record was given up last, with its count."""
-    counts = [(entry, entry.given_up) for entry in partitions if entry.given_up and entry.given_up.records]
+    counts = [
+        (entry, entry.share.given_up) for entry in partitions if entry.share.given_up and entry.share.given_up.records
+    ]
     return min(counts, key=lambda pair: pair[1].latest_age_ms, default=None)
 
 

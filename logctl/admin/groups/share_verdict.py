@@ -98,7 +98,7 @@ def _key(group: GroupLag, entry: PartitionLag) -> tuple[str, str, int, bool]:
 def _sample(at_s: float, entry: PartitionLag) -> ShareSample | None:
     if entry.committed is None or entry.lag is None or entry.log_end is None:
         return None
-    counters = (entry.window.deliveries, entry.window.redeliveries) if entry.window else (None, None)
+    counters = (entry.share.window.deliveries, entry.share.window.redeliveries) if entry.share.window else (None, None)
     return ShareSample(at_s, entry.committed, entry.lag, entry.log_end, *counters)
 
 
@@ -166,7 +166,7 @@ def _regardless_of_progress(entry: PartitionLag, subscribed: set[str]) -> _Judge
 
 
 def _standing(entry: PartitionLag, samples: Sequence[ShareSample], patience_s: float) -> _Judgement | None:
-    window, last, still_s = entry.window, samples[-1], _still_s(samples)
+    window, last, still_s = entry.share.window, samples[-1], _still_s(samples)
     if window and window.end < last.end and _is_held(window, still_s >= min(_HELD_S, patience_s)):
         behind = counted(last.end - window.end, "record")
         return "window-full", f"{_front_text(entry)} holds the full window of {window.limit:,}, with {behind} behind it"
@@ -188,9 +188,9 @@ def _is_held(window: ReportedWindow, is_lasting: bool) -> bool:
 
 def _front_text(entry: PartitionLag) -> str:
     """Return 'offset 7 (delivery 2, acquired by worker on 10.0.0.1)', as far as that is known."""
-    window = entry.window
-    if entry.front_until is not None:
-        return f"an offset from {entry.committed} to {entry.front_until}"
+    window = entry.share.window
+    if entry.share.front_until is not None:
+        return f"an offset from {entry.committed} to {entry.share.front_until}"
     if window is None or window.front_state is None or not window.front_delivery_count:
         return f"offset {entry.committed}"
     state = {"acquired": "acquired", "available": "released", "archiving": "on its way to the dead-letter topic"}

@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, ShareState
 from logctl.admin.groups.streams_status import input_topics
 from logctl.client.admin.configs import group_values
 from logctl.client.admin.group_kinds import SHARE, STREAMS
@@ -129,11 +129,10 @@ def _absent(lag: GroupLag, topics: Collection[str], counts: Counter[str]) -> lis
 def _with_rows(lag: GroupLag, places: Iterable[tuple[str, int]], ends: Edges) -> GroupLag:
     kind, rows = lag.group.kind, []
     for topic, number in places:
-        columns = ends.first.of(topic), ends.stable.of(topic), ends.end.of(topic)
-        start, end, log_end = (column[number] if number < len(column) else None for column in columns)
+        start, end, log_end = ends.at(topic, number)
         if kind in (SHARE, STREAMS) or log_end is None or log_end != start:
-            sharers = () if kind == SHARE else None
-            rows.append(PartitionLag(topic, number, None, -1, "", start, end, log_end, None, sharers=sharers))
+            share = ShareState(() if kind == SHARE else None)
+            rows.append(PartitionLag(topic, number, None, -1, "", start, end, log_end, None, share=share))
     if not rows:
         return lag
     return lag._replace(partitions=tuple(sorted((*lag.partitions, *rows), key=lambda row: (row.topic, row.partition))))

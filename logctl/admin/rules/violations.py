@@ -62,7 +62,7 @@ def _of_lost_offsets(rules: SiteRules, steps: Iterable[Step], session: Session) 
     if not (topics and protections):
         return
     from logctl.admin.groups.groups import GroupSelection, describe_groups
-    from logctl.admin.groups.lag.measure import positions_of
+    from logctl.admin.groups.stored_offsets import positions_of
     from logctl.client.coordinators import Coordinators
 
     coordinators = Coordinators(session.cluster)

@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.groups.groups import GroupSelection, meant
-from logctl.admin.groups.lag.measure import Entries, positions_of
+from logctl.admin.groups.stored_offsets import StoredOffsets, positions_of
 from logctl.admin.streams.instances import has_stream_threads
 from logctl.admin.topics.streams_ownership import (
     GroupEvidence,
@@ -139,7 +139,7 @@ class _Groups:
         self._coordinators, self._deadline = Coordinators(cluster), deadline
         self._asked: set[str] = set()
         self.found: dict[str, Group] = {}
-        self.commits: dict[str, Entries] = {}
+        self.commits: dict[str, StoredOffsets] = {}
         self.failures: dict[str, LogctlError] = {}
         self.listing_failures: dict[str, LogctlError] = {}
 

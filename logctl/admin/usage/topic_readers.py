@@ -8,7 +8,9 @@ from typing import NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection, describe_groups
 from logctl.admin.groups.hidden import hidden_groups
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, lag_of_groups, positions_of
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.stored_offsets import positions_of
 from logctl.admin.groups.streams_status import topology_topics
 from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.admin.streams.applications import application_topics

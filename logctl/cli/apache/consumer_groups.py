@@ -175,7 +175,7 @@ def known_names(text: str | None, names: Sequence[str], what: str) -> set[str]:
 
 def _describe(session: Session, given: GivenOptions) -> None:
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag.measure import lag_of_groups
+    from logctl.admin.groups.lag.reading import lag_of_groups
 
     names = group_changes.chosen_groups(session, given)
     if not names:

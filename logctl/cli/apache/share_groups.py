@@ -110,7 +110,7 @@ def _list(given: GivenOptions, states: dict[str, str]) -> None:
 
 def _describe(session: Session, given: GivenOptions, names: list[str], states: dict[str, str]) -> None:
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag.measure import lag_of_groups
+    from logctl.admin.groups.lag.reading import lag_of_groups
 
     for name in names:
         if name not in states:

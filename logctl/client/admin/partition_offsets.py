@@ -75,6 +75,10 @@ class OffsetsByPartition:
                     if _UNKNOWN < end < offset:
                         held[partition] = end
 
+    def at(self, topic: str, partition: int) -> int | None:
+        held = self._by_topic.get(topic, ())
+        return held[partition] if partition < len(held) and held[partition] != _UNKNOWN else None
+
     def of(self, topic: str) -> list[int | None]:
         """Return a topic's offsets in partition order, up to the last partition whose offset is known."""
         offsets: list[int | None] = list(self._by_topic.get(topic, ()))
@@ -88,6 +92,10 @@ class Edges(NamedTuple):
     stable: OffsetsByPartition
     end: OffsetsByPartition
     failures: dict[str, LogctlError]
+
+    def at(self, topic: str, partition: int) -> tuple[int | None, int | None, int | None]:
+        """Return the three offsets of a partition."""
+        return self.first.at(topic, partition), self.stable.at(topic, partition), self.end.at(topic, partition)
 
 
 class _RepeatedRequest:

@@ -139,7 +139,7 @@ def test_an_idle_group_is_fetched_for_only_once(logctl, session, topic):
     fetched = []
     monitor = LagMonitor(GroupSelection((topic,)), clock=lambda: 400.0 * len(fetched))
     for _ in range(3):
-        assert monitor.look(session.cluster, session.deadline).groups[0].oldest_ms
+        assert monitor.look(session.cluster, session.deadline).groups[0].partitions[0].oldest_ms
         fetched.append(sampled_total_bytes(session.cluster.cluster_id))
     assert len(set(fetched)) == 1
 

@@ -237,7 +237,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "total_lag_is_minimum": bool(unmeasured),
         "total_uncommitted_lag": None if lag.total is None else lag.total + lag.held_back,
         "time_lag_ms": max(ages, default=0 if lag.total == 0 else None) if _all_ages(lag.partitions) else None,
-        "time_lag_is_minimum": bool(unmeasured) or any(entry.front_until is not None for entry in lag.partitions),
+        "time_lag_is_minimum": bool(unmeasured) or any(entry.share.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,

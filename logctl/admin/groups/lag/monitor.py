@@ -7,11 +7,12 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
-from logctl.admin.groups.lag.measure import TIME_LAG_PARTITIONS_MAX, GroupLag, lag_of_groups, with_transactions
+from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup, LagModel
 from logctl.admin.groups.lag.past import complete_histories
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.quotas import QuotaTracker
+from logctl.admin.groups.lag.reading import TIME_LAG_PARTITIONS_MAX, lag_of_groups, with_transactions
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics

@@ -188,4 +188,4 @@ def _with_record(entry: PartitionLag, unread: UnreadRecords) -> PartitionLag:
         return entry._replace(
             oldest_ms=record.timestamp_ms, oldest_offset=record.offset, record_bytes=record.record_bytes
         )
-    return entry._replace(read_all=True) if at in unread.empty and entry.front_until is None else entry
+    return entry._replace(read_all=True) if at in unread.empty and entry.share.front_until is None else entry

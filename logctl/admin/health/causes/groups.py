@@ -154,7 +154,9 @@ def _position(entry: PartitionLag) -> int:
 
 def _next_offset(entry: PartitionLag) -> int:
     """Transaction markers, aborted batches and compaction gaps may lie between the committed offset and the record."""
-    return _position(entry) if entry.oldest_offset is None or entry.front_until is not None else entry.oldest_offset
+    return (
+        _position(entry) if entry.oldest_offset is None or entry.share.front_until is not None else entry.oldest_offset
+    )
 
 
 def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
@@ -190,7 +192,7 @@ def _unread_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) 
     oldest_ms = _oldest(stuck)[0].oldest_ms
     if growth:
         return f"{unread.text} (+{rate_count_text(growth)})"
-    oldest = "the oldest at least" if any(entry.front_until is not None for entry, _ in stuck) else "the oldest"
+    oldest = "the oldest at least" if any(entry.share.front_until is not None for entry, _ in stuck) else "the oldest"
     age = "" if oldest_ms is None else f", {oldest} {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
     return f"{unread.text}{age}"
 
@@ -211,7 +213,7 @@ def _partition_text(entry: PartitionLag) -> str:
 def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
     if entry.lag is None:
         return []
-    if entry.front_until is not None:
+    if entry.share.front_until is not None:
         peek = ["group", "peek", f"--topic={_name(entry)}", *positional(backlog.group)]
         return [read_remedy("show the records that may be unfinished", peek)]
     return [_show_record("show the next unread record", entry.topic, entry.partition, _next_offset(entry))]

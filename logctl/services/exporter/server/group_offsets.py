@@ -6,13 +6,16 @@ from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from operator import attrgetter
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.dead_letters import DeadLetterTopic, dead_letter_topics
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
-from logctl.admin.groups.lag.measure import Entries, GroupLag, PartitionLag, describe_listed, positions_of, share_lag
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.reading import describe_listed
+from logctl.admin.groups.lag.shares import share_lag
 from logctl.admin.groups.markers import Position
+from logctl.admin.groups.stored_offsets import StoredOffset, StoredOffsets, positions_of
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
 from logctl.client.admin.group_kinds import SHARE, Group, topics_read
 from logctl.client.admin.partition_offsets import Edges
@@ -28,7 +31,7 @@ class GroupCommits(NamedTuple):
     """`offsets` lacks the groups whose offsets could not be read."""
 
     groups: Mapping[str, Group]
-    offsets: Mapping[str, Entries]
+    offsets: Mapping[str, StoredOffsets]
     failures: Mapping[str, LogctlError]
     reports: Mapping[str, ShareReport] = MappingProxyType({})
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
@@ -64,7 +67,7 @@ class GroupLags(NamedTuple):
 
 
 _Column = list[int | None]
-_NUMBER: Final = attrgetter("partition_index")
+_NUMBER: Final = attrgetter("partition")
 
 
 def read_commits(cluster: Cluster, names: NameFilter, deadline: Deadline) -> GroupCommits:
@@ -113,7 +116,7 @@ def lags_of(
             del entries[bisect_left(entries, count, key=_NUMBER) :]
             if not is_share and entries:
                 of_group[topic] = _topic_lag(topic, entries, edges_of[topic], found.ends)
-            elif started := [rows[topic][entry.partition_index] for entry in entries if entry.start_offset >= 0]:
+            elif started := [rows[topic][entry.partition] for entry in entries if entry.offset >= 0]:
                 of_group[topic] = _share_topic_lag(started, found.ends)
     return found
 
@@ -137,10 +140,10 @@ def _share_topic_lag(rows: list[PartitionLag], ends: dict[Position, int]) -> Top
     )
 
 
-def _topic_lag(topic: str, entries: list[Any], edges: list[_Column], ends: dict[Position, int]) -> TopicLag:
+def _topic_lag(topic: str, entries: list[StoredOffset], edges: list[_Column], ends: dict[Position, int]) -> TopicLag:
     """Adds the positions to `ends`."""
     numbers = tuple(map(_NUMBER, entries))
-    offsets = list(map(attrgetter("committed_offset"), entries))
+    offsets = list(map(attrgetter("offset"), entries))
     firsts, stables, log_ends = edges if len(numbers) == len(edges[0]) else ([e[n] for n in numbers] for e in edges)
     lags: _Column = []
     positions: list[Position | None] = []

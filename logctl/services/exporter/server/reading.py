@@ -22,10 +22,10 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.lag.measure import with_losses_checked
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.probes import ClusterProbes
+from logctl.admin.groups.lag.reading import with_losses_checked
 from logctl.admin.groups.lag.unread import TimeLagReader, UnreadRecords, with_unread
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.health.causes.mutes import batch_jobs

@@ -34,7 +34,7 @@ def share_families(lags: Iterable[GroupLag], dead_letter_topics: Mapping[str, De
             given_up.add(figures["given_up"], name, topic)
             unstarted.add(sum(entry.committed is None for entry in partitions), name, topic)
             for entry in partitions:
-                if window := entry.window:
+                if window := entry.share.window:
                     labels = name, topic, str(entry.partition)
                     usage.add(round((window.end - window.start) / window.limit, 4), *labels)
                     deliveries.add(window.deliveries, *labels)

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from logctl.admin.groups.lag.measure import GroupLag, consumer_lag, owners_of
+from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup
+from logctl.admin.groups.lag.reading import consumer_lag, owners_of
 from logctl.admin.groups.whole_topics import is_unstarted, with_other_partitions
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import RetentionRules
@@ -25,9 +26,7 @@ def sample_of(commits: GroupCommits, lags: GroupLags, counts: Counter[str], ends
     for name, topics in lags.by_group.items():
         group, offsets = commits.groups[name], commits.offsets[name]
         if group.kind != SHARE:
-            entries = {
-                topic: [row for row in offsets[topic] if row.partition_index < counts[topic]] for topic in topics
-            }
+            entries = {topic: [row for row in offsets[topic] if row.partition < counts[topic]] for topic in topics}
             sample.append(consumer_lag(group, entries, owners_of(group), ends, existing, ()))
     return [with_other_partitions(lag, counts, ends) for lag in sample]
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from logctl.admin.groups.commit_times import LoggedCommit
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, ShareState
 from logctl.client.admin.group_kinds import CONSUMER, NOWHERE, SHARE, Group, Member
 from logctl.client.admin.share_windows import GivenUp
 
@@ -179,6 +179,6 @@ class Application:
         elif position is not None and self.has_markers:
             fields = {"read_all": True}
         if self.kind == SHARE:
-            fields["sharers"] = (member,) if member else ()
+            fields["share"] = ShareState((member,) if member else ())
             fields["given_up"] = self.gave_up_s and GivenUp(1, 0, (self.now_s - self.gave_up_s) * 1000)
         return PartitionLag(TOPIC, number, position and position * stride, -1, "", *edges, member, **fields)

@@ -101,15 +101,15 @@ def test_unread_deleted_and_blocked_records_are_counted_apart(entry, lag, lost, 
 
 
 @pytest.mark.parametrize(
-    ("partitions", "total", "oldest_ms"),
+    ("partitions", "total"),
     [
-        ([], None, None),
-        ([partition(None, 50)], 0, None),
-        ([partition(None, 50), partition(None)], None, None),
-        ([partition(5, None, None, None)], None, None),
-        ([partition(40, oldest_ms=7), partition(None), partition(45, oldest_ms=3)], 15, 3),
+        ([], None),
+        ([partition(None, 50)], 0),
+        ([partition(None, 50), partition(None)], None),
+        ([partition(5, None, None, None)], None),
+        ([partition(40), partition(None), partition(45)], 15),
     ],
 )
-def test_a_group_has_the_sum_and_the_oldest_record_and_unknown_is_not_zero(partitions, total, oldest_ms):
+def test_a_group_has_the_sum_and_unknown_is_not_zero(partitions, total):
     lag = GroupLag(Group("g", "classic", "Empty", "", "", None, ()), tuple(partitions))
-    assert (lag.total, lag.oldest_ms) == (total, oldest_ms)
+    assert lag.total == total

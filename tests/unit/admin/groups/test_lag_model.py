@@ -7,11 +7,13 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.groups.commit_times import LoggedCommit, summary_of
-from logctl.admin.groups.lag import measure
+from logctl.admin.groups.lag import reading
 from logctl.admin.groups.lag.listing import catch_up_text
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, with_losses_checked
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import LagModel
+from logctl.admin.groups.lag.reading import with_losses_checked
 from logctl.admin.groups.lag.rules import LagLimits
+from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
@@ -247,9 +249,9 @@ def test_the_pause_before_a_consumer_started_is_not_its_commit_interval():
 
 @pytest.mark.parametrize(("later", "lost"), [(5, 3), (12, 0)])
 def test_records_that_are_purged_after_their_commit_are_not_lost(monkeypatch, later, lost):
-    fetched = {"g": {"t": [SimpleNamespace(partition_index=0, committed_offset=later)]}}
-    monkeypatch.setattr(measure, "positions_of", lambda *_: fetched)
-    [lag] = measure.with_losses_checked(None, [look(row(0, 5, 9)._replace(start=8))], None)
+    fetched = {"g": {"t": [StoredOffset(0, later)]}}
+    monkeypatch.setattr(reading, "positions_of", lambda *_: fetched)
+    [lag] = with_losses_checked(None, [look(row(0, 5, 9)._replace(start=8))], None)
     assert lag.partitions[0].lost == lost
 
 

@@ -27,6 +27,7 @@ from logctl.admin.groups.groups import FoundGroups
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo
 from logctl.admin.groups.reset_request import ResetRequest
+from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.client.admin.group_kinds import Group, Member
 from logctl.client.admin.groups import GroupOverview
 from logctl.client.positions import Range
@@ -182,7 +183,7 @@ def test_a_duration_counts_back_and_never_gives_a_negative_time(monkeypatch, ago
 
 def live_group(monkeypatch, now, code=errors.NONE):
     monkeypatch.setattr(live_reset, "_PAUSE_S", 0)
-    entries = [Mock(partition_index=number, committed_offset=offset) for number, offset in enumerate(now)]
+    entries = [StoredOffset(number, offset) for number, offset in enumerate(now)]
     described = Mock(groups={"g": Group("g", "classic", "Stable", "", "", None, ())})
     return fix_results(
         monkeypatch, live_reset, describe=described, positions_of={"g": {"t": entries}}, remove_members_and_commit=code

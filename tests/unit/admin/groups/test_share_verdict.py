@@ -9,8 +9,10 @@ import pytest
 
 from logctl.admin.groups.lag.alerts import alerts
 from logctl.admin.groups.lag.listing import group_item
-from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, share_lag
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, ShareState
 from logctl.admin.groups.lag.model import LagModel
+from logctl.admin.groups.lag.shares import share_lag
+from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.client.admin.group_kinds import NOWHERE, SHARE, Group, Member
 from logctl.client.admin.share_windows import ReportedWindow, ShareReport, StoredFront
 
@@ -20,7 +22,7 @@ WORKER = Member("m-1", None, "worker", "/h", {"jobs": (0,)}, kind=SHARE, subscri
 def queue(start, lag, end, window=None, *, members=(WORKER,), first=0, stable=None):
     entry = PartitionLag("jobs", 0, start, -1, "", first, end if stable is None else stable, end, None, lag)
     group = Group("g", SHARE, "Stable", SHARE, "simple", NOWHERE, members)
-    return GroupLag(group, (entry._replace(sharers=members, window=window),))
+    return GroupLag(group, (entry._replace(share=ShareState(members, window)),))
 
 
 def item_after(look, span_s=200, every_s=5):
@@ -33,11 +35,8 @@ def item_after(look, span_s=200, every_s=5):
 def reported(lag, report, first=0):
     """A group with the stored start offset 0 in a partition that ends at 300."""
 
-    def edge(offset):
-        return SimpleNamespace(of=lambda topic: [offset])
-
-    ends = SimpleNamespace(first=edge(first), stable=edge(300), end=edge(300))
-    stored = SimpleNamespace(partition_index=0, start_offset=0, lag=lag, leader_epoch=0)
+    ends = SimpleNamespace(at=lambda *_: (first, 300, 300))
+    stored = StoredOffset(0, 0, lag=lag if lag >= 0 else None)
     return share_lag(queue(0, 0, 0).group, {"jobs": [stored]}, report, ends)
 
 
@@ -137,7 +136,7 @@ def test_the_window_is_newer_than_the_stored_state_but_must_not_hide_deleted_rec
 )
 def test_the_time_lag_is_taken_at_the_latest_offset_that_the_front_can_have(lag, front, expected):
     [entry] = reported(lag, ShareReport(fronts={("jobs", 0): front} if front else {})).partitions
-    assert (entry.committed, entry.front_until, entry.aged_offset) == expected
+    assert (entry.committed, entry.share.front_until, entry.aged_offset) == expected
 
 
 @pytest.mark.parametrize(("limit", "holds"), [(">1s", True), (">1h", False), ("<1h", False)])

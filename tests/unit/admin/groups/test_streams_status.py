@@ -7,7 +7,7 @@ from support.fakes.scripted import ScriptedCluster
 
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import ClusterTarget
-from logctl.admin.groups.lag import measure as lags
+from logctl.admin.groups.lag import reading as lags
 from logctl.admin.groups.lag.listing import group_item
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import LagModel

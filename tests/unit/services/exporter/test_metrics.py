@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import random
 import threading
-from types import SimpleNamespace
 
 import pytest
 from support.clients.scrape import Scrape
@@ -16,6 +15,7 @@ from support.ports import free_port
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.unread import TimeLagReader
+from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
 from logctl.client.connection.client import Client, parse_addresses
@@ -107,8 +107,8 @@ def test_the_lag_is_that_of_group_lag_and_a_sum_needs_every_partition() -> None:
             for edge, offset in zip(ends[:3], offsets, strict=True):
                 edge.keep("t", {number: -1 if offset is None else offset})
             rows.append(PartitionLag("t", number, chance.randrange(5), -1, "", *offsets, None))
-        entries = [SimpleNamespace(partition_index=row.partition, committed_offset=row.committed) for row in rows]
-        entries.append(SimpleNamespace(partition_index=3, committed_offset=1))  # of an earlier topic with this name
+        entries = [StoredOffset(row.partition, row.committed) for row in rows]
+        entries.append(StoredOffset(3, 1))  # of an earlier topic with this name
         commits = GroupCommits({"billing": group_with()}, {"billing": {"t": entries, "deleted": entries}}, {})
         lags, lines = lags_of(commits, {"t": topic}, ends), PartitionLines()
         metrics = Scrape(render(lag_families(lags, None, lines) + time_lag_families(lags, None, 0, lines)).decode())

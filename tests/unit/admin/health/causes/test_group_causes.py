@@ -20,7 +20,7 @@ from support.fakes.cluster_views import (
 )
 
 from logctl.admin.groups.dead_letters import DeadLetterTopic
-from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.measure import GroupLag, ShareState
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.health.causes.backlogs import UnassignedGroups
 from logctl.admin.health.causes.diagnosis import causes_of
@@ -166,7 +166,7 @@ def shared(word, **options):
     whole = backlog(word, **options)
     [(entry, verdict)] = whole.partitions
     window = ReportedWindow(5078, 5178, 100, front_state="acquired", front_member_id=MEMBER.member_id)
-    return whole._replace(partitions=((entry._replace(sharers=(MEMBER,), window=window), verdict),))
+    return whole._replace(partitions=((entry._replace(share=ShareState((MEMBER,), window)), verdict),))
 
 
 @pytest.mark.parametrize(
@@ -212,7 +212,10 @@ def test_a_dead_letter_topic_that_takes_no_records_is_a_cause(fault, expected):
 )
 def test_records_given_up_without_dead_letters_are_a_cause_for_an_hour(given_up, dead_letters, is_cause):
     [(entry, _)] = shared("ok").partitions
-    lag = GroupLag(Group("jobs", "share", "Empty", "share", "", NOWHERE, ()), (entry._replace(given_up=given_up),))
+    lag = GroupLag(
+        Group("jobs", "share", "Empty", "share", "", NOWHERE, ()),
+        (entry._replace(share=ShareState(given_up=given_up)),),
+    )
     kinds = [cause["kind"] for cause in causes(share_groups=[lag], dead_letter_topics=dead_letters)]
     assert ("group-gave-up" in kinds) == is_cause
 
