@@ -87,7 +87,7 @@ Times = Annotated[
     bool | None,
     Argument(
         "Fetch each lagging partition's oldest unread record to show its age. "
-        "Default: for 200 partitions in each sample, or for all with --time-lag.",
+        "Default: for named groups and with --time-lag; otherwise most ages on a large cluster are estimates (~).",
         option="--time/--no-time",
     ),
 ]

@@ -38,6 +38,8 @@ class MarkerFilter:
         self._with_record: set[Position] = set()
         self._ends: Mapping[Position, int] = {}
         self._topic_ids: dict[str, bytes] = {}
+        self.record_bytes: dict[str, int] = {}
+        """The mean size of a record in the batch that was last fetched from each topic."""
 
     def without_records(self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline) -> list[Position]:
         """Return the positions that have no record for a read_committed consumer before their end. A position that
@@ -66,6 +68,7 @@ class MarkerFilter:
         same = {topic for topic, topic_id in self._topic_ids.items() if cluster.topic_ids.get(topic) == topic_id}
         self._empty_until = {at: end for at, end in self._empty_until.items() if at in ends and at[0] in same}
         self._with_record = {at for at in self._with_record if at in ends and at[0] in same}
+        self.record_bytes = {topic: size for topic, size in self.record_bytes.items() if topic in same}
         self._topic_ids = dict(cluster.topic_ids)
 
     def _unresolved(self, ends: Mapping[Position, int], topics: set[str]) -> list[Position]:
@@ -96,6 +99,7 @@ class MarkerFilter:
                     self._transactional.add(partition[0])
                 if sampled.records:
                     self._with_record.add(turn[partition])
+                    self.record_bytes[partition[0]] = sampled.record_bytes
                 else:
                     self._empty_until[turn[partition]] = min(sampled.reached, spans[partition].end)
             positions = [position for position in positions if turn[position[:2]] != position]

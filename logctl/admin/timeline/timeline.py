@@ -58,6 +58,20 @@ class Timeline:
         grown = last.ends[index] - first.ends[index]
         return (last.at_s - first.at_s) * (last.ends[index] - offset) / grown if grown > 0 else math.inf
 
+    def arrival_s(self, index: int, offset: int, end: int, at_s: float) -> float | None:
+        """Estimate when a partition got this offset, from the ends before and after; None if no sample is that old.
+        `end` lies behind the offset, and was read at `at_s`, after the last sample."""
+        if not self.samples or self.samples[0].ends[index] > offset:
+            return None
+        for sample in reversed(self.samples):
+            earlier = sample.ends[index]
+            if not UNKNOWN < earlier <= end:
+                break
+            if earlier <= offset:
+                return sample.at_s + (at_s - sample.at_s) * (offset + 1 - earlier) / (end + 1 - earlier)
+            end, at_s = earlier, sample.at_s
+        return None
+
     def _rearrange(self, places: Sequence[TopicPartition]) -> None:
         """Bring the samples into the order of these partitions."""
         indexes = {place: index for index, place in enumerate(self.places)}

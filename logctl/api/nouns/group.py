@@ -114,8 +114,8 @@ class GroupCommands(Commands):
             time_lag: Show only groups whose oldest unread record's age meets this condition, such as '>5m' or '<=30s'.
             fail_on: Exit with code 1 if a listed group's lag verdict is at least this severe (the choices are in order;
                 'warning' covers every fault). With 'any', exit with code 1 if any group is listed.
-            time: Fetch each lagging partition's oldest unread record to show its age. Default: for 200 partitions in
-                each sample, or for all with --time-lag.
+            time: Fetch each lagging partition's oldest unread record to show its age. Default: for named groups and
+                with --time-lag; otherwise most ages on a large cluster are estimates (~).
             for_: Sample the lag for this long to compute rates and detect stalled groups.
             patience: How long an offset may stand still before it is stalled, or a transaction stay open before it
                 blocks. Default: 90s or 2.5 of the group's commit intervals; 30s if the consumer reads its other

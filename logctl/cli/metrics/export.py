@@ -13,7 +13,7 @@ from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.output import write_bytes
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import PartialFailure, UsageError
-from logctl.services.exporter.model.scope import DEFAULT_FETCH_LIMIT, ExportScope, name_filter, parts_without
+from logctl.services.exporter.model.scope import ExportScope, name_filter, parts_without
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -74,8 +74,8 @@ _Fetches = Annotated[
     typer.Option(
         metavar="N",
         min=1,
-        help="Maximum number of records fetched per scrape to compute consumer lag in seconds (the oldest unread "
-        f"record of each lagging partition). Default: {DEFAULT_FETCH_LIMIT}.",
+        help="Maximum number of records fetched per scrape for the exact lag in seconds; other ages are estimated. "
+        "Default: the records that decide a verdict or an alert, or all if few partitions lag.",
     ),
 ]
 
@@ -191,4 +191,4 @@ def _scope(
         )
     topic_filter = name_filter("topic", topics[0] or (), topics[1] or ())
     group_filter = name_filter("group", groups[0] or (), groups[1] or ())
-    return ExportScope(topic_filter, group_filter, parts, fetches or DEFAULT_FETCH_LIMIT, subscribed_only)
+    return ExportScope(topic_filter, group_filter, parts, fetches, subscribed_only)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.groups.lag.listing import SUMMARY, catch_up_text
+from logctl.admin.groups.lag.listing import SUMMARY, catch_up_text, time_lag_text
 from logctl.admin.groups.lag.words import state_of
 from logctl.admin.groups.listing import LISTED
 from logctl.admin.groups.share_listing import FIGURE_COLUMNS, figure_texts
 from logctl.admin.listings.columns import Column, count, plain
-from logctl.admin.listings.units import duration_text, rate_count_text
+from logctl.admin.listings.units import rate_count_text
 from logctl.admin.wording import counted
 from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, names, opens
@@ -61,7 +61,7 @@ def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[
         **figure_texts(item),
         "in repartition topics": item.get("repartition_lag") and f"{item['repartition_lag']:,}",
         "oldest unread": item["time_lag_ms"]
-        and ("at least " if item.get("time_lag_is_minimum") else "") + duration_text(item["time_lag_ms"]),
+        and ("at least " if item.get("time_lag_is_minimum") else "") + time_lag_text(item),
         "reads": item["commit_rate"] is not None and rate_count_text(item["commit_rate"]),
         "writes": item["produce_rate"] is not None and rate_count_text(item["produce_rate"]),
         "catches up": catch_up not in (None, "-") and str(catch_up),

@@ -8,8 +8,9 @@ from functools import partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.groups.lag.verdict import SEVERITY
-from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
+from logctl.admin.listings.columns import Column, count, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text, rate_text, size_text
 from logctl.admin.topics.listing import SIZED
 from logctl.admin.topics.service_topics import is_service_state
@@ -318,7 +319,7 @@ class Overview(ResourceView):
             listed(plain("GROUP", "name"))._replace(least=10),
             listed(count("LAG", "total_lag")),
             trend_column(self.store.trend(LAG.name), verdict_style, spare=1),
-            listed(duration("BEHIND", "time_lag_ms", spare=2)),
+            listed(TIME_LAG_COLUMN._replace(title="BEHIND", spare=2)),
             listed(Column("STATE", lag_state, spare=ESSENTIAL), verdict_style),
         ]
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
 from logctl.admin.groups.lag.verdict import SEVERITY
 from logctl.admin.groups.lag.words import word_of
 from logctl.admin.listings import shell_words
-from logctl.admin.listings.columns import Column, count, duration, frequency, plain
+from logctl.admin.listings.columns import Column, count, frequency, plain
 from logctl.client.names import check_name
 from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -51,6 +52,7 @@ def reader_item(group: Item, topic: str) -> Item | None:
         "members": len(set(known("member"))),
         "lag": sum(known("lag")) if known("lag") else None,
         "time_lag_ms": max(known("time_lag_ms"), default=None),
+        "time_lag_is_estimate": max(partitions, key=lambda row: row["time_lag_ms"] or 0).get("time_lag_is_estimate"),
         "commit_rate": sum(known("commit_rate")) if known("commit_rate") else None,
         "verdict": partitions[0]["verdict"],
         "reason": partitions[0]["reason"],
@@ -93,7 +95,7 @@ class ReadersView(TopicPage):
             listed(plain("STATE", "state", spare=3)),
             listed(count("MEMBERS", "members", spare=2)),
             listed(count("LAG", "lag"), behind_style),
-            listed(duration("TIME-LAG", "time_lag_ms", spare=1), behind_style),
+            listed(TIME_LAG_COLUMN._replace(spare=1), behind_style),
             listed(frequency("READS", "commit_rate", spare=4)),
             listed(Column("VERDICT", lambda row: lag_state(row["partitions"][0]), spare=ESSENTIAL), verdict_style),
             listed(plain("REASON", "reason", spare=5))._replace(least=30),

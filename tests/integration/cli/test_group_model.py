@@ -106,8 +106,7 @@ def test_own_resets_are_not_taken_for_a_committing_client(logctl, topic):
     assert (deleted.code, "kept committing" in deleted.err) == (0, False)
 
 
-def test_a_filter_by_age_has_no_limit_and_names_an_unknown_age(logctl, bootstrap, topic, monkeypatch):
-    monkeypatch.setattr("logctl.admin.groups.lag.monitor.TIME_LAG_PARTITIONS_MAX", 0)
+def test_a_filter_by_age_names_an_unknown_age(logctl, bootstrap, topic):
     write_old_records(bootstrap, topic, "a", DAY_MS)
     write_old_records(bootstrap, topic, "b", -1_800_000)
     for offset, code in ((0, 1), (1, 4)):

@@ -59,7 +59,7 @@ class Orders:
         filters = "--topic-filter", f"^{self.topic}$", "--group-filter", f"^{self.topic}-"
         return Scrape(self.logctl("metrics", "show", *filters, *options).out)
 
-    def reader(self, fetch_limit: int = 200) -> ClusterReader:
+    def reader(self, fetch_limit: int | None = None) -> ClusterReader:
         target = ClusterTarget(self.cluster.bootstrap)
         filters = name_filter("topic", [f"^{self.topic}$"]), name_filter("group", [f"^{self.topic}-"])
         scope = ExportScope(*filters, parts_without(["health"]), fetch_limit)
@@ -214,10 +214,11 @@ def test_ages_beyond_the_limit_follow_and_a_recreated_topic_keeps_nothing(orders
             return Scrape(render(exporter.families(reader.read(60))).decode())
 
         first = read()
-        assert unread_since_ms(first) == {1: BEGAN_MS + 1000, 2: BEGAN_MS + 2000}
-        assert first.value("logctl_exporter_unmeasured_positions") == 1
-        assert first.value("logctl_consumergroup_max_lag_seconds") is None
-        assert unread_since_ms(read()).keys() == {0, 1, 2}
+        assert unread_since_ms(first).items() > {1: BEGAN_MS + 1000}.items()
+        assert first.value("logctl_consumergroup_partitions_with_estimated_age") == 1
+        assert first.value("logctl_exporter_unmeasured_positions") == 0
+        assert first.value("logctl_consumergroup_max_lag_seconds")
+        assert unread_since_ms(read()) == {0: BEGAN_MS + 3000, 1: BEGAN_MS + 1000, 2: BEGAN_MS + 2000}
         logctl("topic", "delete", orders.topic, "-y")
         orders.create()
         orders.produce(5, BEGAN_MS + 60_000)

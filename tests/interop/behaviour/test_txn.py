@@ -135,7 +135,7 @@ def test_health_names_an_open_transaction_and_its_remedy_frees_the_readers(
 def test_markers_and_aborted_records_are_no_lag_in_many_partitions(
     cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, topic: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("logctl.admin.groups.lag.monitor.TIME_LAG_PARTITIONS_MAX", 0)
+    monkeypatch.setattr("logctl.admin.groups.lag.ages.FEW_POSITIONS", 0)
     name = fresh("pay")
     logctl("record", "produce", topic, "-K", ":", "-p", "0", "--transactional-id", name, stdin="read:0\n")
     with open_transaction(cluster, name, topic) as producer:
@@ -146,7 +146,7 @@ def test_markers_and_aborted_records_are_no_lag_in_many_partitions(
     logctl("group", "reset", name, "--topic", f"{topic}:1", "--to-offset", "0", "-y")
 
     def lags() -> list[tuple[int, int]]:
-        rows = logctl("group", "lag", name, "-o", "json").json["groups"][0]["partitions"]
+        rows = logctl("group", "lag", f"{name}*", "-o", "json").json["groups"][0]["partitions"]
         return [(row["end"], row["lag"]) for row in rows]
 
     wait_until(lambda: lags() == [(2, 0), (22, 0)], "the markers")

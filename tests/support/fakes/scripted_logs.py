@@ -57,12 +57,12 @@ class ScriptedLogs:
         rows = []
         for asked in topic.partitions:
             held = self.partitions[asked.partition_index]
-            offset = {-1: held.end, -2: held.first}.get(asked.timestamp)
+            offset, timestamp = {-1: held.end, -2: held.first}.get(asked.timestamp), -1
             if offset is None:
-                offset = _at_time(held, asked.timestamp)
+                offset, timestamp = _at_time(held, asked.timestamp)
             elif asked.timestamp == -1 and request.isolation_level and held.stable is not None:
                 offset = held.stable
-            rows.append(ListOffsetsPartitionResponse(partition_index=asked.partition_index, offset=offset))
+            rows.append(ListOffsetsPartitionResponse(asked.partition_index, timestamp=timestamp, offset=offset))
         return ListOffsetsResponse(topics=[ListOffsetsTopicResponse(name="t", partitions=rows)])
 
     def fetch(self, request: Any, version: int) -> Any:
@@ -90,6 +90,6 @@ class ScriptedLogs:
         )
 
 
-def _at_time(held: ScriptedPartition, timestamp: int) -> int:
-    headers = map(read_header, held.batches)
-    return next((header.base_offset for header in headers if header.max_timestamp >= timestamp), -1)
+def _at_time(held: ScriptedPartition, timestamp: int) -> tuple[int, int]:
+    later = (header for header in map(read_header, held.batches) if header.max_timestamp >= timestamp)
+    return next(((header.base_offset, header.max_timestamp) for header in later), (-1, -1))

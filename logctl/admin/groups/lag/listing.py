@@ -50,6 +50,7 @@ class LaggingPartition(TypedDict):
         "'a transaction of producer ID'",
     ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0: no lag; null: unknown"]
+    time_lag_is_estimate: Annotated[bool, "whether that age is estimated from the partition's earlier end offsets"]
     commit_rate: Annotated[float | None, "records per second that the group commits, over the latest measurements"]
     produce_rate: Annotated[float | None, "records per second produced to the partition, over the latest measurements"]
     catch_up_ms: Annotated[int | None, "estimated time until the lag is zero; null: the group is not catching up"]
@@ -80,6 +81,7 @@ class LaggingGroup(TypedDict):
         int | None, "the group's lag over all partitions, including records of open transactions"
     ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
+    time_lag_is_estimate: Annotated[bool, "whether that age is estimated from a partition's earlier end offsets"]
     time_lag_is_minimum: Annotated[bool, "whether the group may have an older unread record than that"]
     commit_rate: float | None
     produce_rate: float | None
@@ -126,6 +128,12 @@ def total_lag_text(group: Mapping[str, Any]) -> str:
     return count_text(group["total_lag"]) + ("+" if is_minimum else "")
 
 
+def time_lag_text(item: Mapping[str, Any]) -> str:
+    """Format the time lag of a group or a partition, with '~' before an estimate."""
+    return ("~" if item.get("time_lag_is_estimate") else "") + duration_text(item["time_lag_ms"])
+
+
+TIME_LAG_COLUMN: Final = duration("TIME-LAG", "time_lag_ms")._replace(cell=time_lag_text)
 _VERDICT: Final = Column("VERDICT", state_of, value=lambda item: item["verdict"])
 """CSV keeps the level."""
 _PROGRESS: Final = Column("PROGRESS", lambda item: item.get("progress"), wide=True)
@@ -142,7 +150,7 @@ LAG = Listing(
         count("END", "end"),
         count("LOG-END", "log_end", wide=True),
         count("LAG", "lag"),
-        duration("TIME-LAG", "time_lag_ms"),
+        TIME_LAG_COLUMN,
         frequency("READS", "commit_rate", wide=True),
         frequency("WRITES", "produce_rate", wide=True),
         _CATCH_UP,
@@ -175,7 +183,7 @@ LAG = Listing(
 _OF_WINDOWS: Final[Sequence[Column]] = (
     *(column for column in LAG.columns if column.title in ("TOPIC", "PARTITION", "COMMITTED", "LAG")),
     *FIGURE_COLUMNS,
-    duration("TIME-LAG", "time_lag_ms", spare=USEFUL),
+    TIME_LAG_COLUMN._replace(spare=USEFUL),
     _VERDICT,
     *WINDOW_COLUMNS,
 )
@@ -188,7 +196,7 @@ SUMMARY: Final = (
     plain("MEMBERS", "member_count", number=True, wide=True),
     count("PARTITIONS", "partition_count", spare=DETAIL),
     count("LAG", "total_lag")._replace(cell=total_lag_text),
-    duration("TIME-LAG", "time_lag_ms"),
+    TIME_LAG_COLUMN,
     count("NO-OFFSET", "unknown_count", wide=True),
     count("UNCOMMITTED-LAG", "total_uncommitted_lag", wide=True),
     frequency("READS", "commit_rate", wide=True),
@@ -237,6 +245,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "total_lag_is_minimum": bool(unmeasured),
         "total_uncommitted_lag": None if lag.total is None else lag.total + lag.held_back,
         "time_lag_ms": max(ages, default=0 if lag.total == 0 else None) if _all_ages(lag.partitions) else None,
+        "time_lag_is_estimate": _is_oldest_estimated(lag.partitions),
         "time_lag_is_minimum": bool(unmeasured) or any(entry.share.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
@@ -283,6 +292,11 @@ def _all_ages(partitions: tuple[PartitionLag, ...]) -> bool:
     return all(not entry.lag or entry.oldest_ms is not None for entry in partitions)
 
 
+def _is_oldest_estimated(partitions: tuple[PartitionLag, ...]) -> bool:
+    aged = [(entry.oldest_ms, entry.is_age_estimated) for entry in partitions if entry.oldest_ms is not None]
+    return bool(aged) and min(aged)[1] and _all_ages(partitions)
+
+
 def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartition:
     member = entry.member
     committed = entry.committed is not None
@@ -299,6 +313,7 @@ def _row(group: GroupLag, entry: PartitionLag, verdict: LagVerdict, now_ms: int)
         "uncommitted_lag": None if entry.lag is None else entry.lag + entry.held_back,
         "waits_for": str(entry.waits_for) if entry.waits_for else None,
         "time_lag_ms": _time_lag_ms(entry, now_ms),
+        "time_lag_is_estimate": entry.is_age_estimated,
         **_speed(verdict),
         "verdict": level_of(verdict.word),
         "diagnosis": verdict.word,
@@ -361,7 +376,7 @@ def _headline(item: Mapping[str, Any]) -> str:
             if unknown_count
             else []
         ),
-        *([f"oldest unread record {at_least}{duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
+        *([f"oldest unread record {at_least}{time_lag_text(item)} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
         *([f"catches up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),

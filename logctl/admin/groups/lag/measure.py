@@ -33,29 +33,32 @@ _NOT_SHARED: Final = ShareState()
 
 
 class PartitionLag(NamedTuple):
-    """One partition of a group. `committed`: the next offset to read, None without a commit (of a share group: where it
-    begins); `start`, `end`, `log_end`: the first offset there is, the last stable one, and the log's end; None when it
-    is unknown. `member` reads it now, if any does. `oldest_ms`, `oldest_offset`: of the oldest unread record, where
-    it was looked for; `read_all`: that look found nothing left to read. `reported`: the cluster's own count.
-    `waits_for`: the open transaction that the last stable offset waits for."""
+    """One partition of a group. An offset is None where it is unknown."""
 
     topic: str
     partition: int
     committed: int | None
+    """The next offset to read, or where a share group begins."""
     leader_epoch: int
     metadata: str
     start: int | None
     end: int | None
+    """The last stable offset."""
     log_end: int | None
     member: Member | None
     reported: int | None = None
+    """The lag, where it is not the distance from `committed` to `end`."""
     oldest_ms: int | None = None
+    """The timestamp of the oldest unread record, exact or estimated."""
     read_all: bool = False
+    """A Fetch found no record before `end`."""
     waits_for: OpenTransaction | None = None
+    """The open transaction at the last stable offset."""
     oldest_offset: int | None = None
+    """The offset of the oldest unread record, if that record was fetched."""
     share: ShareState = _NOT_SHARED
     record_bytes: int = 0
-    """The mean size of a record in the oldest unread batch; 0 if unknown."""
+    """The mean size of a record in the oldest unread batch, or else in another batch of the topic; 0 if unknown."""
     skipped: int = 0
     """The deleted records that the member has lately jumped over; only the model of groups sets this."""
 
@@ -63,6 +66,10 @@ class PartitionLag(NamedTuple):
     def aged_offset(self) -> int:
         """Return the offset from which the first record gives the time lag."""
         return max(self.committed or 0, self.start or 0, self.share.front_until or 0)
+
+    @property
+    def is_age_estimated(self) -> bool:
+        return self.oldest_ms is not None and self.oldest_offset is None
 
     @property
     def is_unmeasured(self) -> bool:

@@ -7,14 +7,14 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
+from logctl.admin.groups.lag.ages import AgedLags, TimeLagReader
 from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup, LagModel
 from logctl.admin.groups.lag.past import complete_histories
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.quotas import QuotaTracker
-from logctl.admin.groups.lag.reading import TIME_LAG_PARTITIONS_MAX, lag_of_groups, with_transactions
+from logctl.admin.groups.lag.reading import lag_of_groups, times_for, with_transactions
 from logctl.admin.groups.lag.rules import LagLimits
-from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import together
@@ -38,7 +38,7 @@ class LagMonitor:
         self.looks = 0
         self._wanted, self._clock, self._topics = wanted, clock, topics
         self._model = LagModel(limits)
-        self._unread = TimeLagReader(fetch_limit or TIME_LAG_PARTITIONS_MAX, clock)
+        self._ages = TimeLagReader(clock, fetch_limit)
         self.batch_jobs: Collection[str] = ()
         """The groups that are not stopped while they have no members."""
         self.is_watcher = False
@@ -51,37 +51,45 @@ class LagMonitor:
     def look(
         self, cluster: Cluster, deadline: Deadline, times: bool | None = None, *, of_faults: bool = False
     ) -> FoundGroups:
-        """Take a sample, and return it. `times`: whether to fetch the oldest unread records; None fetches a limited
-        number. `of_faults`: fetch none for the groups that kept up in the last sample, unless consumers have
+        """Take a sample, and return it. `times`: whether to fetch the oldest unread records; None estimates most
+        ages. `of_faults`: estimates are enough for the groups that kept up in the last sample, unless consumers have
         quotas, which are compared with the sizes of records."""
         try:
             sample = lag_of_groups(cluster, self._wanted, deadline, times=False, topics=self._topics)
             at_s = self._clock()
             lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
-            ends = unread_ends(lags)
-            wanted = (
-                unread_ends(lag for lag in lags if not self._model.kept_up(lag))
-                if of_faults and not self._has_quotas
-                else ends
-            )
             limit = deadline if times else deadline.at_most(deadline.left_s / 3)
-            unread, ahead, _ = together(
+            aged, ahead, _ = together(
                 cluster,
-                lambda: self._unread.read(cluster, ends, limit, () if times is False else wanted, bool(times)),
+                lambda: self.read_ages(cluster, lags, limit, times, of_faults=of_faults),
                 lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(_lagging(lags)),
                 lambda: self.read_meanwhile(cluster, lags, deadline),
             )
-            lags = with_unread(lags, unread)
+            lags = aged.lags
             if times is not False:
                 lags = with_transactions(cluster, lags, deadline)
         except LogctlError:
             self.skip()
             raise
         if times and not of_faults:
-            sample.failures.update(unread.failures)
+            sample.failures.update(aged.failures)
         self.add(lags, at_s, now_ms())
         self.probe(lags, ClusterProbes(cluster, deadline, ahead))
         return sample._replace(groups=lags)
+
+    def read_ages(
+        self,
+        cluster: Cluster,
+        lags: Sequence[GroupLag],
+        deadline: Deadline,
+        times: bool | None,
+        *,
+        of_faults: bool = False,
+    ) -> AgedLags:
+        """Return a new sample with its ages. The options are those of `look`."""
+        timelines = {name: history.timeline for name, history in self._model.histories.items()}
+        healthy = {lag.group.name for lag in lags if of_faults and not self._has_quotas and self._model.kept_up(lag)}
+        return self._ages.read(cluster, lags, deadline, times_for(self._wanted, times), timelines, healthy)
 
     def add(self, lags: Sequence[GroupLag], at_s: float, wall_ms: int) -> None:
         """Add a sample that was taken at `at_s` of the monitor's clock."""

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
+from logctl.admin.groups.lag.ages import TimeLagReader
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.shares import share_lag
-from logctl.admin.groups.lag.unread import TimeLagReader, unread_ends, with_unread
 from logctl.admin.groups.stored_offsets import StoredOffsets, TopicLookups, positions_of
 from logctl.admin.groups.streams_status import TopologyStatus, read_statuses
 from logctl.admin.topics.streams_ownership import is_purged_by
@@ -30,12 +30,10 @@ from logctl.client.positions import TopicPartition
 from logctl.client.reading import connect_ahead, together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, NotFound
+from logctl.common.patterns import is_pattern
 
 if TYPE_CHECKING:
     pass
-
-TIME_LAG_PARTITIONS_MAX: Final = 200
-"""The number of positions at which a sample reads the time lag by default."""
 
 _PLACE: Final = attrgetter("topic", "partition")
 
@@ -52,7 +50,7 @@ def lag_of_groups(
 ) -> FoundGroups:
     """Return a GroupLag for each selected group.
 
-    `times`: whether to fetch records for the time lag; None fetches a limited number. `without_markers`: even without
+    `times`: whether to fetch records for the time lag; None estimates most ages. `without_markers`: even without
     `times`, transaction markers are no lag. `topics` limits the result to these topics and the groups that read them;
     with `keeps_all` the other groups stay, without partitions. Raises OperationFailed, with similar names, if none of
     the named groups exists.
@@ -86,13 +84,17 @@ def lag_of_groups(
     ]
     lags = with_losses_checked(coordinators, lags, deadline)
     if times is not False or without_markers:
-        reader = TimeLagReader(0 if times is False else TIME_LAG_PARTITIONS_MAX)
-        unread = reader.read(cluster, unread_ends(lags), deadline, is_unlimited=bool(times))
-        failures.update(unread.failures if times else {})
-        lags = with_unread(lags, unread)
+        lags, unfetched = TimeLagReader().read(cluster, lags, deadline, times_for(selection, times))
+        failures.update(unfetched if times else {})
     if times is not False:
         lags = with_transactions(cluster, lags, deadline)
     return FoundGroups(lags, failures, cluster.cluster_id)
+
+
+def times_for(selection: GroupSelection, times: bool | None) -> bool | None:
+    """Return `times`, but by default True for groups that are selected by their names."""
+    is_named = bool(selection.names) and not any(map(is_pattern, selection.names))
+    return True if times is None and is_named else times
 
 
 def _groups_and_positions(
@@ -237,9 +239,9 @@ def _without_purged(lag: GroupLag, topics: StoredOffsets) -> GroupLag:
 
 
 def with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
-    """Return the lags with the open transactions that hold records back, unless very many partitions are affected."""
+    """Return the lags with the open transactions that hold records back."""
     places = {(entry.topic, entry.partition) for group in lags for entry in group.partitions if entry.held_back}
-    if not places or len(places) > TIME_LAG_PARTITIONS_MAX:
+    if not places:
         return lags
     from logctl.admin.transactions.open import oldest_open
 

@@ -1,21 +1,19 @@
-"""The age of the oldest unread record, with a bounded number of fetches in each reading.
+"""Fetches the oldest unread record at positions.
 
-A position is a partition and the offset at which a group stands. The timestamp of the record at a position is kept
-while a group stays there, so a stalled group costs one fetch. Positions that have not moved since the last reading are
-fetched first, then those with the largest lag. Fetches that remain renew old results in partitions that have been
-written since, because compaction can remove the record. So an idle cluster gets no further Fetch.
+A position is a partition and the offset at which a group stands. The record at a position is kept while a group stays
+there, so a stalled group costs one fetch. Old results are renewed in partitions that have been written since, because
+compaction can remove the record. So an idle cluster gets no further Fetch.
 """
 
 from __future__ import annotations
 
 import heapq
-import time
 from collections.abc import Callable, Container, Iterable, Mapping
 from functools import partial
-from itertools import chain, filterfalse, islice, zip_longest
+from itertools import islice, zip_longest
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.groups.markers import MarkerFilter, Position
+from logctl.admin.groups.markers import Position
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.reading import all_together
@@ -24,10 +22,10 @@ from logctl.common.durations import record_age_ms
 from logctl.common.errors import DeadlineExceeded, LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
     from logctl.admin.records.sample import SampledRecords
 
 _RENEW_AFTER_S: Final = 300.0
+_RENEWALS_AT_ONCE: Final = 200
 _SINGLE_ROUNDS: Final = 32
 """Positions on each broker that cost one batch and one request each. Further positions share their requests."""
 
@@ -43,73 +41,51 @@ class OldestUnread(NamedTuple):
     fetched_s: float = 0.0
 
 
-class UnreadRecords(NamedTuple):
-    """`empty`: positions that only transaction markers and aborted records follow. `unmeasured`: the number of
-    positions beyond the limit of fetches."""
+class UnreadRecords:
+    """The records at the positions of the latest sample."""
 
-    records: Mapping[Position, OldestUnread]
-    empty: frozenset[Position]
-    unmeasured: int
-    failures: Mapping[str, LogctlError]
-
-
-class TimeLagReader:
-    def __init__(self, fetch_limit: int, clock: Callable[[], float] = time.monotonic) -> None:
-        self._fetch_limit = fetch_limit
+    def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
-        self._markers = MarkerFilter(clock)
-        self._fetched: dict[Position, OldestUnread] = {}
-        self._empty_until: dict[Position, int] = {}
-        self._earlier: Mapping[Position, int] = {}
-        self._topic_ids: dict[str, bytes] = {}
+        self._ends: Mapping[Position, int] = {}
+        self._limit: int | None = None
+        self.fetched: dict[Position, OldestUnread] = {}
+        self.empty_until: dict[Position, int] = {}
+        """The positions that only transaction markers and aborted records follow, up to this end."""
+        self.asked: set[Position] = set()
+        """The positions at which this sample has tried a fetch."""
+        self.failures: dict[str, LogctlError] = {}
 
-    def read(
-        self,
-        cluster: Cluster,
-        ends: Mapping[Position, int],
-        deadline: Deadline,
-        wanted: Container[Position] | None = None,
-        is_unlimited: bool = False,
-    ) -> UnreadRecords:
-        """Return the first record at each position. `ends`: the last stable offset behind each position that lags.
-        Positions that are not `wanted`, or beyond the limit, are only checked for transaction markers."""
-        self._forget(cluster, ends)
-        unknown = dict(ends)
-        for position in (*self._fetched, *self._empty_until):
-            unknown.pop(position, None)
-        candidates = [at for at in unknown if wanted is None or at in wanted]
-        chosen = self._chosen(candidates, ends, len(ends) if is_unlimited else self._fetch_limit)
-        self._earlier = ends
-        failures: dict[str, LogctlError] = {}
-        self._fetch(cluster, {at: ends[at] for at in chosen}, failures, deadline)
-        for position in chosen:
-            unknown.pop(position, None)
-        empty = self._markers.without_records(cluster, unknown, deadline)
-        without_records = frozenset((*empty, *self._empty_until))
-        return UnreadRecords(self._fetched, without_records, len(unknown) - len(empty), failures)
+    def __contains__(self, at: Position) -> bool:
+        return at in self.fetched or at in self.empty_until
 
-    def _forget(self, cluster: Cluster, ends: Mapping[Position, int]) -> None:
-        """Drop the positions that groups have left, and those of topics that were created again."""
-        same = {topic for topic, topic_id in self._topic_ids.items() if cluster.topic_ids.get(topic) == topic_id}
-        self._fetched = {at: fetched for at, fetched in self._fetched.items() if at in ends and at[0] in same}
-        self._empty_until = {at: end for at, end in self._empty_until.items() if ends.get(at) == end and at[0] in same}
-        self._topic_ids = dict(cluster.topic_ids)
+    def unknown(self, positions: Iterable[Position]) -> list[Position]:
+        """Return the distinct positions that have no result."""
+        return [at for at in dict.fromkeys(positions) if at not in self]
 
-    def _chosen(self, unknown: Iterable[Position], ends: Mapping[Position, int], limit: int) -> list[Position]:
-        by_lag, has_stayed = sorted(unknown, key=lambda at: at[2] - ends[at]), self._earlier.__contains__
-        chosen = list(islice(chain(filter(has_stayed, by_lag), filterfalse(has_stayed, by_lag)), limit))
-        due_s = self._clock() - _RENEW_AFTER_S
-        due = (
-            (old.fetched_s, at) for at, old in self._fetched.items() if old.fetched_s <= due_s and old.end != ends[at]
-        )
-        return chosen + [at for _, at in heapq.nsmallest(limit - len(chosen), due)]
+    def begin(self, ends: Mapping[Position, int], topics: Container[str], limit: int | None) -> None:
+        """Begin a sample with at most `limit` fetches. `ends`: the last stable offset behind each position. Results at
+        other positions, and outside `topics`, are dropped."""
+        self._ends, self._limit, self.asked, self.failures = ends, limit, set(), {}
+        self.fetched = {at: record for at, record in self.fetched.items() if at in ends and at[0] in topics}
+        self.empty_until = {at: end for at, end in self.empty_until.items() if ends.get(at) == end and at[0] in topics}
 
-    def _fetch(
-        self, cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
-    ) -> None:
+    def fetch(self, cluster: Cluster, positions: Iterable[Position], deadline: Deadline) -> None:
+        """Fetch at the positions that have no result, once in a sample."""
+        self._fetch(cluster, [at for at in self.unknown(positions) if at not in self.asked], deadline)
+
+    def renew(self, cluster: Cluster, deadline: Deadline) -> None:
+        """Fetch the records again that compaction may have removed, the oldest results first."""
+        due_s, results = self._clock() - _RENEW_AFTER_S, self.fetched.items()
+        due = ((old.fetched_s, at) for at, old in results if old.fetched_s <= due_s and old.end != self._ends[at])
+        self._fetch(cluster, [at for _, at in heapq.nsmallest(_RENEWALS_AT_ONCE, due)], deadline)
+
+    def _fetch(self, cluster: Cluster, positions: list[Position], deadline: Deadline) -> None:
         """Fetch the first record at each position. A Fetch names a partition once, so the positions of several groups
         in one partition take turns."""
-        positions, single_rounds = list(ends), _SINGLE_ROUNDS
+        if self._limit is not None:
+            positions = positions[: self._limit - len(self.asked)]
+        self.asked.update(positions)
+        ends, failures, single_rounds = {at: self._ends[at] for at in positions}, self.failures, _SINGLE_ROUNDS
         if positions and cluster.reading is not None:
             positions, single_rounds = self._fetch_together(cluster, ends, deadline), 0
         while positions and not deadline.expired:
@@ -150,42 +126,7 @@ class TimeLagReader:
         if sample.records:
             record = sample.records[0]
             stamp_ms = None if record_age_ms(record.timestamp, now_ms()) is None else record.timestamp
-            self._fetched[at] = OldestUnread(stamp_ms, record.offset, sample.record_bytes, end, self._clock())
+            self.fetched[at] = OldestUnread(stamp_ms, record.offset, sample.record_bytes, end, self._clock())
         else:
-            self._fetched.pop(at, None)
-            self._empty_until[at] = end
-
-
-def unread_ends(lags: Iterable[GroupLag]) -> dict[Position, int]:
-    """Return the end offset for each distinct position that lags."""
-    return {
-        (entry.topic, entry.partition, begin): entry.end
-        for lag in lags
-        for entry in lag.partitions
-        if entry.committed is not None
-        and entry.end is not None
-        and entry.lag
-        and (begin := entry.aged_offset) < entry.end
-    }
-
-
-def with_unread(lags: Iterable[GroupLag], unread: UnreadRecords) -> list[GroupLag]:
-    """Return the lags with their oldest unread records, and without the lag that holds no record."""
-    places = {at[:2] for at in (*unread.records, *unread.empty)}
-    return [
-        lag._replace(
-            partitions=tuple(_with_record(row, unread) if row[:2] in places else row for row in lag.partitions)
-        )
-        for lag in lags
-    ]
-
-
-def _with_record(entry: PartitionLag, unread: UnreadRecords) -> PartitionLag:
-    if not entry.lag or entry.committed is None:
-        return entry
-    at = entry.topic, entry.partition, entry.aged_offset
-    if record := unread.records.get(at):
-        return entry._replace(
-            oldest_ms=record.timestamp_ms, oldest_offset=record.offset, record_bytes=record.record_bytes
-        )
-    return entry._replace(read_all=True) if at in unread.empty and entry.share.front_until is None else entry
+            self.fetched.pop(at, None)
+            self.empty_until[at] = end

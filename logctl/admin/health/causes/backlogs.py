@@ -22,8 +22,6 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
-_FETCH_LIMIT: Final = 2000
-"""New positions in a round. A single run needs all their ages to see which records are about to expire."""
 _START_S: Final = 30.0
 """A new share or streams group gets no work until the brokers have created its internal topics."""
 
@@ -57,7 +55,7 @@ class BacklogReader:
     and offsets of the last round, which stay equal while the groups are idle."""
 
     def __init__(self) -> None:
-        self._monitor = LagMonitor(GroupSelection(), fetch_limit=_FETCH_LIMIT)
+        self._monitor = LagMonitor(GroupSelection())
         self.failures: Mapping[str, LogctlError] = {}
         self.positions: object = None
         self._unassigned = UnassignedGroups()

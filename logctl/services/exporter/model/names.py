@@ -56,6 +56,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_consumergroup_held_back_records": (_GROUP_TOPIC, "Unread records held back by open transactions."),
     "logctl_consumergroup_lag_seconds": (_GROUP_PARTITION, "Age in seconds of the oldest unread record; 0 if no lag."),
     "logctl_consumergroup_max_lag_seconds": (_GROUP, "Age of the group's oldest unread record in any partition."),
+    "logctl_consumergroup_partitions_with_estimated_age": (
+        _GROUP_TOPIC,
+        "Partitions whose lag in seconds is an estimate; absent if there are none.",
+    ),
     "logctl_consumergroup_partitions_without_timestamp": (
         _GROUP_TOPIC,
         "Partitions whose oldest unread record has no timestamp, or one in the future; absent if there are none.",
@@ -141,7 +145,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_exporter_reading_duration_seconds": ((), "Duration of the exporter's latest poll of the cluster."),
     "logctl_exporter_unmeasured_positions": (
         (),
-        "Number of committed offsets whose lag in seconds was not measured because of the --time-lag-fetches limit.",
+        "Number of committed offsets whose lag in seconds could be neither measured nor estimated.",
     ),
 }
 """Name -> labels and help."""

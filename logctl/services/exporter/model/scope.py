@@ -17,7 +17,6 @@ SIZES: Final = "sizes"
 HEALTH: Final = "health"
 OPTIONAL_PARTS: Final = (GROUPS, TIME_LAG, SIZES, HEALTH)
 READING_PARTS: Final = (METADATA, OFFSETS, *OPTIONAL_PARTS)
-DEFAULT_FETCH_LIMIT: Final = 200
 
 
 class NameFilter(NamedTuple):
@@ -43,13 +42,13 @@ class NameFilter(NamedTuple):
 
 
 class ExportScope(NamedTuple):
-    """`fetch_limit`: the number of positions at which a reading fetches a record for the lag in seconds.
+    """`fetch_limit`: the most records that a reading fetches for the lag in seconds; None fetches those that decide.
     `subscribed_only`: without the offsets in topics to which no member of a running group subscribes."""
 
     topics: NameFilter = NameFilter()
     groups: NameFilter = NameFilter()
     parts: tuple[str, ...] = READING_PARTS
-    fetch_limit: int = DEFAULT_FETCH_LIMIT
+    fetch_limit: int | None = None
     subscribed_only: bool = False
 
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.records.sample import sampled_total_bytes
+from logctl.client.admin.group_kinds import SHARE
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family
@@ -18,11 +19,8 @@ from logctl.services.exporter.server.cluster_families import (
     size_families,
     topic_families,
 )
-from logctl.services.exporter.server.group_families import (
-    lag_families,
-    member_families,
-    time_lag_families,
-)
+from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families, topic_lags
+from logctl.services.exporter.server.group_offsets import GroupCommits
 from logctl.services.exporter.server.health import TimedHealth
 from logctl.services.exporter.server.reading import ClusterReading
 from logctl.services.exporter.server.share_families import share_families, streams_families
@@ -53,14 +51,8 @@ class ClusterExporter:
             found.append(family("logctl_exporter_fetched_bytes_total").add(fetched_bytes))
             found += broker_families(reading.metadata) + self._topic_families
             found += offset_families(reading.topics, reading.ends, lines)
-        if reading.commits is not None and reading.lags is not None:
-            found += member_families(reading.commits.groups) + lag_families(reading.lags, reading.unread, lines)
-            found += verdict_families(reading.judged, reading.retention, int(reading.began_s * 1000))
-            found += share_families(reading.lags.shares, reading.commits.dead_letter_topics)
-            found += streams_families(reading.commits.groups, reading.commits.statuses)
-        if reading.lags is not None and TIME_LAG in reading.parts:
-            now_ms = int((reading.began_s + reading.duration_s) * 1000)
-            found += time_lag_families(reading.lags, reading.unread, now_ms, lines)
+        if reading.commits is not None:
+            found += self._group_families(reading, reading.commits)
         if reading.health is not None and SIZES in reading.parts:
             if reading.health is not self._sized:
                 self._sized = reading.health
@@ -69,6 +61,17 @@ class ClusterExporter:
         if reading.health is not None and HEALTH in reading.parts:
             found += health_families(reading.health, found)
         return found
+
+    def _group_families(self, reading: ClusterReading, commits: GroupCommits) -> list[Family]:
+        topics, end_ms = topic_lags(reading.lags), int((reading.began_s + reading.duration_s) * 1000)
+        return [
+            *member_families(commits.groups),
+            *lag_families(topics, self._lines),
+            *verdict_families(reading.judged, reading.retention, int(reading.began_s * 1000)),
+            *share_families((lag for lag in reading.lags if lag.group.kind == SHARE), commits.dead_letter_topics),
+            *streams_families(commits.groups, commits.statuses),
+            *(time_lag_families(topics, end_ms, self._lines) if TIME_LAG in reading.parts else ()),
+        ]
 
     def _own_families(self, reading: ClusterReading) -> list[Family]:
         complete, errors = family("logctl_exporter_complete"), family("logctl_exporter_errors_total")
@@ -83,7 +86,6 @@ class ClusterExporter:
             complete.add(int(part not in reading.failures), part)
             errors.add(self._errors[part], part)
             succeeded.add(self._complete_s.get(part), part)
-        unread = reading.unread if TIME_LAG in reading.parts else None
         return [
             family("logctl_exporter_up").add(int(reading.metadata is not None)),
             complete,
@@ -91,5 +93,4 @@ class ClusterExporter:
             succeeded,
             family("logctl_exporter_reading_timestamp_seconds").add(round(reading.began_s, 3)),
             family("logctl_exporter_reading_duration_seconds").add(round(reading.duration_s, 6)),
-            family("logctl_exporter_unmeasured_positions").add(unread.unmeasured if unread else None),
         ]

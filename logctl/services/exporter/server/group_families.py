@@ -3,20 +3,37 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Iterable, Mapping
+from itertools import groupby
+from operator import attrgetter
+from typing import Final, NamedTuple
 
-from logctl.admin.groups.lag.unread import UnreadRecords
-from logctl.admin.groups.markers import Position
+from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.client.admin.group_kinds import Group
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family
-from logctl.services.exporter.server.group_offsets import GroupLags, TopicLag
 
 MOST_CLIENT_IDS: Final = 10
 OTHER_CLIENTS: Final = "(other)"
-_NOTHING_READ: Final = UnreadRecords({}, frozenset(), 0, {})
+
+
+class TopicLag(NamedTuple):
+    """The partitions of a topic in which a group has an offset. `labels`: the group and the topic."""
+
+    labels: tuple[str, str]
+    rows: list[PartitionLag]
+    partitions: tuple[int, ...]
+    lags: list[int | None]
+
+
+def topic_lags(lags: Iterable[GroupLag]) -> list[TopicLag]:
+    return [
+        TopicLag((lag.group.name, topic), rows, tuple([row.partition for row in rows]), [row.lag for row in rows])
+        for lag in lags
+        for topic, of_topic in groupby(lag.partitions, attrgetter("topic"))
+        if (rows := [row for row in of_topic if row.committed is not None])
+    ]
 
 
 def member_families(groups: Mapping[str, Group]) -> list[Family]:
@@ -32,61 +49,48 @@ def member_families(groups: Mapping[str, Group]) -> list[Family]:
     return [members, states, clients]
 
 
-def lag_families(lags: GroupLags, unread: UnreadRecords | None, lines: PartitionLines) -> list[Family]:
+def lag_families(topics: Iterable[TopicLag], lines: PartitionLines) -> list[Family]:
     """A sum is absent if one of its values is."""
     offsets = family("kafka_consumergroup_current_offset")
     offset_sums = family("kafka_consumergroup_current_offset_sum")
     records, sums = family("kafka_consumergroup_lag"), family("kafka_consumergroup_lag_sum")
     held_back = family("logctl_consumergroup_held_back_records")
-    for group, topics in lags.by_group.items():
-        for topic, lag in topics.items():
-            values = without_markers(lag, unread)
-            if lag.held_back.count(0) != len(values):
-                pairs = zip(values, lag.held_back, strict=True)
-                values = [None if stable is None or held is None else stable + held for stable, held in pairs]
-            lines.add(offsets, (group, topic), lag.partitions, lag.offsets)
-            lines.add(records, (group, topic), lag.partitions, values)
-            offset_sums.add(sum(lag.offsets), group, topic)
-            if None not in values:
-                sums.add(sum(filter(None, values)), group, topic)
-                held_back.add(sum(filter(None, lag.held_back)), group, topic)
+    for labels, rows, partitions, lags in topics:
+        committed = [row.committed or 0 for row in rows]
+        held = sum([row.held_back for row in rows if row.end != row.log_end])
+        values = lags if all(row.end == row.log_end for row in rows) else list(map(_uncommitted_lag, rows))
+        lines.add(offsets, labels, partitions, committed)
+        lines.add(records, labels, partitions, values)
+        offset_sums.add(sum(committed), *labels)
+        if None not in values:
+            sums.add(sum(filter(None, values)), *labels)
+            held_back.add(held, *labels)
     return [offsets, offset_sums, records, sums, held_back]
 
 
-def time_lag_families(
-    lags: GroupLags, unread: UnreadRecords | None, now_ms: int, lines: PartitionLines
-) -> list[Family]:
+def _uncommitted_lag(row: PartitionLag) -> int | None:
+    return row.reported if row.lag is None or row.log_end is None else row.lag + row.held_back
+
+
+def time_lag_families(topics: Iterable[TopicLag], now_ms: int, lines: PartitionLines) -> list[Family]:
     """The largest age of a group is absent if one of its ages is."""
-    unread = unread or _NOTHING_READ
-    known_s: dict[Position | None, float] = {
-        position: max(0, now_ms - record.timestamp_ms) / 1000
-        for position, record in unread.records.items()
-        if record.timestamp_ms is not None
-    }
-    measured, undated = {topic for topic, _, _ in unread.records}, unread.records.keys() - known_s.keys()
     ages, largest = family("logctl_consumergroup_lag_seconds"), family("logctl_consumergroup_max_lag_seconds")
-    without_timestamp = family("logctl_consumergroup_partitions_without_timestamp")
-    for group, topics in lags.by_group.items():
-        of_group: list[float | None] = []
-        for topic, lag in topics.items():
-            values = without_markers(lag, unread)
-            if topic in measured or 0 in values:
-                pairs = zip(values, lag.positions, strict=True)
-                ages_s = [0 if records == 0 else known_s.get(position) for records, position in pairs]
-                lines.add(ages, (group, topic), lag.partitions, ages_s)
-                of_group += ages_s
-            else:
-                of_group.append(None)
-            if undated:
-                without_timestamp.add(len(undated.intersection(lag.positions)) or None, group, topic)
-        if of_group and None not in of_group:
-            largest.add(max(filter(None, of_group), default=0), group)
-    return [ages, largest, without_timestamp]
-
-
-def without_markers(lag: TopicLag, unread: UnreadRecords | None) -> list[int | None]:
-    """Return the lags, with 0 where only transaction markers and aborted records are unread."""
-    if unread is None or lag.is_reported or not unread.empty or unread.empty.isdisjoint(lag.positions):
-        return lag.lags
-    pairs = zip(lag.lags, lag.positions, strict=True)
-    return [0 if position in unread.empty else records for records, position in pairs]
+    undated = family("logctl_consumergroup_partitions_without_timestamp")
+    estimated = family("logctl_consumergroup_partitions_with_estimated_age")
+    by_group: dict[str, list[float | None]] = {}
+    unmeasured = 0
+    for labels, rows, partitions, lags in topics:
+        ages_s = [
+            0 if lag == 0 else None if row.oldest_ms is None else max(0, now_ms - row.oldest_ms) / 1000
+            for row, lag in zip(rows, lags, strict=True)
+        ]
+        lines.add(ages, labels, partitions, ages_s)
+        by_group.setdefault(labels[0], []).extend(ages_s)
+        if any(lags):
+            estimated.add(sum(row.is_age_estimated for row in rows) or None, *labels)
+            ageless = [row for row in rows if row.oldest_ms is None and row.lag and row.start != row.end]
+            undated.add(sum(row.oldest_offset is not None for row in ageless) or None, *labels)
+            unmeasured += sum(row.oldest_offset is None for row in ageless)
+    for group, of_group in by_group.items():
+        largest.add(None if None in of_group else max(filter(None, of_group), default=0), group)
+    return [ages, largest, undated, estimated, family("logctl_exporter_unmeasured_positions").add(unmeasured)]

@@ -11,7 +11,6 @@ leaves its field empty and its errors in `failures`; nothing of an earlier readi
 from __future__ import annotations
 
 import time
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
@@ -22,11 +21,11 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.reading import with_losses_checked
-from logctl.admin.groups.lag.unread import TimeLagReader, UnreadRecords, with_unread
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.health.causes.mutes import batch_jobs
 from logctl.admin.health.causes.retention import read_retention
@@ -37,9 +36,8 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import Declined, LogctlError, Unreachable
 from logctl.services.exporter.model.scope import GROUPS, HEALTH, METADATA, OFFSETS, SIZES, TIME_LAG, ExportScope
-from logctl.services.exporter.server.group_offsets import GroupCommits, GroupLags, lags_of, read_commits
+from logctl.services.exporter.server.group_offsets import GroupCommits, read_commits, sample_of
 from logctl.services.exporter.server.health import HealthReader, TimedHealth
-from logctl.services.exporter.server.verdicts import sample_of
 from logctl.services.exporter.server.worker import ClusterWorker, PendingRead
 
 T = TypeVar("T")
@@ -64,8 +62,7 @@ class ClusterReading:
     topics: Mapping[str, Topic] = field(default_factory=dict)
     ends: Edges = field(default_factory=_no_edges)
     commits: GroupCommits | None = None
-    lags: GroupLags | None = None
-    unread: UnreadRecords | None = None
+    lags: Sequence[GroupLag] = ()
     judged: Sequence[JudgedGroup] = ()
     retention: Mapping[str, RetentionRules] = field(default_factory=dict)
     health: TimedHealth | None = None
@@ -103,8 +100,7 @@ class ClusterReader:
         self._workers = [ClusterWorker(session.cluster) for session in sessions]
         self._topic_worker, self._group_worker, self._health_worker = self._workers
         self._health_session = sessions[-1]
-        self._time_lag = TimeLagReader(scope.fetch_limit if TIME_LAG in scope.parts else 0)
-        self._groups = LagMonitor(GroupSelection())
+        self._groups = LagMonitor(GroupSelection(), fetch_limit=scope.fetch_limit)
         self._groups.is_watcher = is_watcher
         self._health = HealthReader(scope.parts)
         self._topics: Mapping[str, Topic] = {}
@@ -177,36 +173,40 @@ class ClusterReader:
             wanted = {name: range(len(topic.partitions)) for name, topic in reading.topics.items()}
             reading.ends = self._topic_worker.run(lambda cluster, limit: edges(cluster, wanted, limit), deadline.left_s)
             reading.note(OFFSETS, reading.ends.failures)
-        if reading.commits is None:
-            return
-        lags = reading.lags = lags_of(reading.commits, reading.topics, reading.ends, self._scope.subscribed_only)
-        if OFFSETS in reading.failures and lags.lacks_ends:
-            reading.note(TIME_LAG, {OFFSETS: reading.failures[OFFSETS][0]})
-        with reading.step(TIME_LAG):
-            reading.unread = self._topic_worker.run(
-                lambda cluster, limit: self._time_lag.read(cluster, lags.ends, limit), deadline.left_s
-            )
-            reading.note(TIME_LAG, reading.unread.failures)
-        self._judge(reading, reading.commits, lags, deadline)
+        if reading.commits is not None:
+            at_s = time.monotonic()
+            reading.lags = sample_of(reading.commits, reading.topics, reading.ends, self._scope.subscribed_only)
+            self._read_ages(reading, deadline)
+            self._judge(reading, at_s, deadline)
 
-    def _judge(self, reading: ClusterReading, commits: GroupCommits, lags: GroupLags, deadline: Deadline) -> None:
-        counts = Counter({name: len(topic.partitions) for name, topic in reading.topics.items()})
-        sample = sample_of(commits, lags, counts, reading.ends)
-        sample = with_unread(sample, reading.unread) if reading.unread else sample
-        with suppress(LogctlError):  # the losses are then reported as they were read
-            sample = self._group_worker.run(
-                lambda cluster, limit: with_losses_checked(Coordinators(cluster), sample, limit), deadline.left_s / 2
+    def _read_ages(self, reading: ClusterReading, deadline: Deadline) -> None:
+        rows = (row for lag in reading.lags for row in lag.partitions if row.committed is not None)
+        if OFFSETS in reading.failures and any(row.lag is None for row in rows):
+            reading.note(TIME_LAG, {OFFSETS: reading.failures[OFFSETS][0]})
+        times = None if TIME_LAG in reading.parts else False
+        with reading.step(TIME_LAG):
+            reading.lags, failures = self._topic_worker.run(
+                lambda cluster, limit: self._groups.read_ages(cluster, reading.lags, limit, times), deadline.left_s
             )
-        self._groups.add(sample, time.monotonic(), now_ms())
-        with suppress(LogctlError):  # as for a failure of a single probe
-            self._group_worker.run(
-                lambda cluster, limit: self._groups.probe(sample, ClusterProbes(cluster, limit)), deadline.left_s
-            )
-        if reading.unread and (topics := {topic for topic, _, _ in reading.unread.records}):
+            reading.note(TIME_LAG, failures)
+        topics = {row.topic for lag in reading.lags for row in lag.partitions if row.oldest_ms or row.record_bytes}
+        if topics and TIME_LAG in reading.parts:
             with reading.step(TIME_LAG):
                 reading.retention = self._topic_worker.run(
                     lambda cluster, limit: read_retention(cluster, topics, limit), deadline.left_s
                 )
+
+    def _judge(self, reading: ClusterReading, at_s: float, deadline: Deadline) -> None:
+        sample = list(reading.lags)
+        with suppress(LogctlError):  # the losses are then reported as they were read
+            sample = self._group_worker.run(
+                lambda cluster, limit: with_losses_checked(Coordinators(cluster), sample, limit), deadline.left_s / 2
+            )
+        self._groups.add(sample, at_s, now_ms())
+        with suppress(LogctlError):  # as for a failure of a single probe
+            self._group_worker.run(
+                lambda cluster, limit: self._groups.probe(sample, ClusterProbes(cluster, limit)), deadline.left_s
+            )
         self._groups.batch_jobs = batch_jobs(reading.metadata.cluster_id if reading.metadata else None, now_ms())
         reading.judged = [self._groups.judge(lag) for lag in sample]
 

@@ -1,34 +1,17 @@
-"""Gives the exporter's readings to the model of groups, and turns its verdicts into metrics."""
+"""The metrics of the verdicts on groups."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup
-from logctl.admin.groups.lag.reading import consumer_lag, owners_of
-from logctl.admin.groups.whole_topics import is_unstarted, with_other_partitions
+from logctl.admin.groups.whole_topics import is_unstarted
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import RetentionRules
 from logctl.admin.health.causes.expiry import expiry_threats
-from logctl.client.admin.group_kinds import SHARE
-from logctl.client.admin.partition_offsets import Edges
 from logctl.common.metrics.exposition import Family
 from logctl.services.exporter.model.names import family
-from logctl.services.exporter.server.group_offsets import GroupCommits, GroupLags
-
-
-def sample_of(commits: GroupCommits, lags: GroupLags, counts: Counter[str], ends: Edges) -> list[GroupLag]:
-    """Return the groups as `group lag` samples them. `counts`: the number of partitions of each selected topic."""
-    existing = {(topic, number) for topic, count in counts.items() for number in range(count)}
-    sample = list(lags.shares)
-    for name, topics in lags.by_group.items():
-        group, offsets = commits.groups[name], commits.offsets[name]
-        if group.kind != SHARE:
-            entries = {topic: [row for row in offsets[topic] if row.partition < counts[topic]] for topic in topics}
-            sample.append(consumer_lag(group, entries, owners_of(group), ends, existing, ()))
-    return [with_other_partitions(lag, counts, ends) for lag in sample]
 
 
 def verdict_families(

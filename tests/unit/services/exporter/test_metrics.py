@@ -8,26 +8,20 @@ import threading
 import pytest
 from support.clients.scrape import Scrape
 from support.command_runner import run_command
-from support.fakes.scripted import ScriptedCluster
-from support.fakes.scripted_logs import ScriptedLogs
 from support.ports import free_port
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag.measure import PartitionLag
-from logctl.admin.groups.lag.unread import TimeLagReader
 from logctl.admin.groups.stored_offsets import StoredOffset
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
-from logctl.client.connection.client import Client, parse_addresses
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded
 from logctl.common.metrics.exposition import render
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.scope import name_filter
 from logctl.services.exporter.server import worker
-from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families
-from logctl.services.exporter.server.group_offsets import GroupCommits, lags_of
+from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families, topic_lags
+from logctl.services.exporter.server.group_offsets import GroupCommits, sample_of
 
 
 @pytest.mark.parametrize(
@@ -70,22 +64,6 @@ def test_a_read_that_ignores_its_deadline_is_abandoned(monkeypatch: pytest.Monke
     assert reader.run(lambda cluster, deadline: 1, 60) == 1
 
 
-def test_positions_that_have_not_moved_are_fetched_first_and_then_the_largest_lags() -> None:
-    with ScriptedCluster(topics={"t": [1] * 5}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
-        cluster, reader = Cluster(client), TimeLagReader(2)
-        for partition in ScriptedLogs(scripted).partitions:
-            partition.add(*[b"x"] * 9)
-        cluster.refresh(Deadline(60), None)
-
-        def measured(*offsets: int) -> tuple[list[int], int]:
-            ends = {("t", number, offset): 9 for number, offset in enumerate(offsets)}
-            unread = reader.read(cluster, ends, Deadline(60))
-            return sorted(number for _, number, _ in unread.records), unread.unmeasured
-
-        assert measured(8, 1, 2, 0, 2) == ([1, 3], 3)
-        assert measured(8, 1, 4, 5, 3) == ([0, 1, 4], 2)
-
-
 def group_with(*client_ids: str) -> Group:
     members = tuple(Member("", None, client_id, "", None) for client_id in client_ids)
     return Group("billing", "classic", "Stable", "consumer", "", NOWHERE, members)
@@ -110,11 +88,10 @@ def test_the_lag_is_that_of_group_lag_and_a_sum_needs_every_partition() -> None:
         entries = [StoredOffset(row.partition, row.committed) for row in rows]
         entries.append(StoredOffset(3, 1))  # of an earlier topic with this name
         commits = GroupCommits({"billing": group_with()}, {"billing": {"t": entries, "deleted": entries}}, {})
-        lags, lines = lags_of(commits, {"t": topic}, ends), PartitionLines()
-        metrics = Scrape(render(lag_families(lags, None, lines) + time_lag_families(lags, None, 0, lines)).decode())
+        lags, lines = topic_lags(sample_of(commits, {"t": topic}, ends)), PartitionLines()
+        metrics = Scrape(render(lag_families(lags, lines) + time_lag_families(lags, 0, lines)).decode())
         expected = [None if row.lag is None else row.lag + row.held_back for row in rows]
         assert [metrics.value("kafka_consumergroup_lag", partition=row.partition) for row in rows] == expected
         assert metrics.value("kafka_consumergroup_lag_sum") == (None if None in expected else sum(expected))
-        assert lags.lacks_ends == (None in expected)
         is_read = all(row.lag == 0 for row in rows)
         assert metrics.value("logctl_consumergroup_max_lag_seconds") == (0 if is_read else None)
