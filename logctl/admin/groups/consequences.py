@@ -91,13 +91,13 @@ def of_new_offsets(
 def _still_committing(session: Session, groups: Collection[str]) -> Iterator[Consequence]:
     """Yield a warning for each of these groups without members in whose name a consumer keeps committing."""
     for group, recent in still_committing(session, groups).items():
-        silent_ms = max(0, now_ms() - recent.silent_since_ms)
+        silent_ms = max(0, now_ms() - recent.active_ms)
         yield warning(
             "still-committing",
             f"group {group} has no members, but a client has kept committing, last {duration_text(silent_ms)} ago: "
             "its next commit overwrites this change, so stop that client first",
             group=group,
-            last_commit_ms=recent.silent_since_ms,
+            last_commit_ms=recent.active_ms,
             interval_s=recent.interval_s or 0.0,
         )
 

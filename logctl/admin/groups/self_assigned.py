@@ -2,50 +2,64 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
-from typing import TYPE_CHECKING
+from typing import Final
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.lag.probes import ClusterProbes
+from logctl.admin.groups.lag.commit_pattern import CommitPattern, pattern_of
+from logctl.admin.groups.lag.probes import recent_logs
 from logctl.admin.groups.lag.verdict import patience_for
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition
 from logctl.common.errors import LogctlError
 
-if TYPE_CHECKING:
-    from logctl.admin.groups.commit_times import RecentCommits
+_TIMEOUT_S: Final = 5.0
+
+_Reset = tuple[str, str, int, int]
+"""The group, topic, partition and offset of a commit that logctl made for an operator."""
 
 
-def still_committing(session: Session, groups: Collection[str]) -> dict[str, RecentCommits]:
-    """Return those of the groups whose consumer is known to be running, with their recent commits."""
-    commits = ClusterProbes(session.cluster, session.deadline).recent_commits(groups) if groups else {}
-    if suspected := [group for group, recent in commits.items() if recent.is_self_assigned]:
-        commits = commits | _without_own_resets(session, suspected)
+def still_committing(session: Session, groups: Collection[str]) -> dict[str, CommitPattern]:
+    """Return those of the groups without members whose consumer is known to be running."""
+    deadline = session.deadline.at_most(min(_TIMEOUT_S, session.deadline.left_s / 2))
+    logs = recent_logs(session.cluster, dict.fromkeys(groups, frozenset()), deadline) if groups else {}
+    logs = {group: log for group, log in logs.items() if pattern_of(log).is_self_assigned}
+    resets = _journalled_resets(session) if logs else Counter()
+    patterns = {group: pattern_of(_without(resets, group, log)) for group, log in logs.items()}
     return {
-        group: recent
-        for group, recent in commits.items()
-        if recent.is_self_assigned and now_ms() - recent.silent_since_ms < patience_for(recent.interval_s or 0.0) * 1000
+        group: pattern
+        for group, pattern in patterns.items()
+        if pattern.is_self_assigned and now_ms() - pattern.active_ms < patience_for(pattern.interval_s or 0.0) * 1000
     }
 
 
-def _without_own_resets(session: Session, groups: Collection[str]) -> dict[str, RecentCommits]:
-    """Return the commits of the groups that the journal has resets of, without those resets. In the offsets topic, a
-    reset looks like a consumer's commit."""
+def _journalled_resets(session: Session) -> Counter[_Reset]:
     from logctl.admin.changes.history import read_history
     from logctl.admin.changes.journal import Journal
-    from logctl.admin.groups.commit_times import OffsetReset, recent_commits
 
     try:
         records = read_history(Journal()).records
     except LogctlError:
-        return {}
-    resets = [
-        OffsetReset(step["arguments"]["group"], *entry)
+        return Counter()
+    return Counter(
+        (step["arguments"]["group"], topic, partition, offset)
         for record in records
         if record.cluster_id == session.cluster.cluster_id
         for step in record.document["steps"]
-        if step["action"] == "group.set_offsets" and step["arguments"]["group"] in groups
-        for entry in step["arguments"]["offsets"]
-    ]
-    return (
-        recent_commits(session.cluster, {reset.group for reset in resets}, session.deadline, resets) if resets else {}
+        if step["action"] == "group.set_offsets"
+        for topic, partition, offset in step["arguments"]["offsets"]
     )
+
+
+def _without(resets: Counter[_Reset], group: str, log: GroupLog) -> GroupLog:
+    """Return the log without one commit for each reset. In the offsets topic, a reset looks like any other commit."""
+    kept: dict[TopicPartition, list[LoggedCommit]] = {}
+    for place, commits in log.commits.items():
+        for commit in commits:
+            if resets[reset := (group, *place, commit.offset)]:
+                resets[reset] -= 1
+            else:
+                kept.setdefault(place, []).append(commit)
+    return log._replace(commits=kept)

@@ -13,7 +13,8 @@ from support.fixtures.cli import lines, make_topic
 
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.groups.commit_times import recent_commits
+from logctl.admin.groups.lag.commit_pattern import pattern_of
+from logctl.admin.groups.lag.probes import recent_logs
 from logctl.client.admin.partition_offsets import edges
 from logctl.common.errors import AccessDenied
 
@@ -41,7 +42,8 @@ def test_the_commit_interval_is_read_from_the_offsets_topic(logctl, bootstrap, t
     with member(bootstrap, topic, topic) as consumer, open_session(ClusterTarget(bootstrap), 30) as session:
         for _ in range(4):
             consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
-        assert recent_commits(session.cluster, [topic], session.deadline)[topic].interval_s is not None
+        logs = recent_logs(session.cluster, {topic: frozenset()}, session.deadline)
+    assert pattern_of(logs[topic]).interval_s is not None
 
 
 def test_a_topic_that_no_member_subscribes_to_does_not_stop_the_group(logctl, bootstrap, topic):

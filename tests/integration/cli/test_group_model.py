@@ -26,6 +26,12 @@ def session(bootstrap):
         yield opened
 
 
+def resolve_the_last_moments(monkeypatch):
+    """Let the past show what was written just after a member had joined."""
+    monkeypatch.setattr("logctl.admin.groups.lag.replay._JOIN_MS", 0)
+    monkeypatch.setattr("logctl.admin.groups.lag.past._AGES_S", [ms / 1000 for ms in range(10_000, 0, -2)])
+
+
 def fact_of(session, group):
     return next(fact for fact in observed(session, ["lags"])["lags"] if fact["group"] == group)
 
@@ -73,7 +79,7 @@ def test_a_partition_without_a_commit_makes_the_sum_a_minimum(logctl, session, t
 def test_the_lag_fact_is_null_only_once_a_partition_without_a_commit_grows(
     logctl, bootstrap, session, topic, monkeypatch
 ):
-    monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
+    resolve_the_last_moments(monkeypatch)
     commit(logctl, topic, topic, 0)
     logctl("topic", "alter", topic, "--partitions", "2", "--start-groups", "none", "-y")
     logctl("record", "produce", topic, "--partition", "1", stdin=lines(range(5)))
@@ -125,7 +131,7 @@ def test_a_terminal_gets_a_verdict_without_options(logctl, bootstrap, session, t
 
 def test_a_filter_lists_a_consumer_that_hangs_before_its_first_commit(logctl, bootstrap, topic, monkeypatch):
     monkeypatch.setattr("logctl.admin.groups.lag.verdict.MAX_PATIENCE_S", 0.2)
-    monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
+    resolve_the_last_moments(monkeypatch)
     with member(bootstrap, topic, topic):
         logctl("record", "produce", topic, stdin=lines(range(5)))
         [group] = lag(logctl, topic, "--lag", ">1", "--fail-on", "any", code=1)
@@ -146,7 +152,7 @@ def test_an_idle_group_is_fetched_for_only_once(logctl, session, topic):
 def test_one_sample_tells_a_quiet_partition_without_a_commit_from_a_neglected_one(
     logctl, bootstrap, topic, monkeypatch
 ):
-    monkeypatch.setattr("logctl.admin.groups.lag.monitor._JOIN_MS", 0)
+    resolve_the_last_moments(monkeypatch)
     monkeypatch.setattr("logctl.admin.groups.lag.verdict.MAX_PATIENCE_S", 0.001)
     write_old_records(bootstrap, topic, "a", DAY_MS)
     with member(bootstrap, topic, topic):

@@ -8,23 +8,19 @@ from __future__ import annotations
 
 import math
 from array import array
-from collections import deque
-from collections.abc import Mapping
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from statistics import median_low
-from typing import TYPE_CHECKING, Final
+from typing import Final, NamedTuple
 
+from logctl.admin.groups.lag.habits import Habits
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.rebalances import Rebalances
-from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, thin
-from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, USUAL_INTERVAL_S, patience_for
+from logctl.admin.groups.lag.trend import HISTORY_S, SLACK_S, SlowWord, latest_until, thin
+from logctl.admin.groups.lag.verdict import patience_for
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample, Timeline
 from logctl.admin.topics.streams_ownership import is_purged_by
-from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.client.positions import TopicPartition
-
-if TYPE_CHECKING:
-    from logctl.admin.groups.commit_times import RecentCommits
 
 CRASH_LOOP_OWNERS: Final = 3
 _DOWNTIME_S: Final = 25.0
@@ -34,7 +30,6 @@ _LOSS_SHOWN_S: Final = 300.0
 _AGING_S: Final = 20.0
 _SHORT_GAP_S: Final = 50.0
 """Up to this time between two samples, a failed read is likelier a slow answer than an outage."""
-_WAITS_KEPT: Final = 16
 
 
 @dataclass(slots=True)
@@ -50,8 +45,25 @@ class Standstill:
     owner: str | None = None
     owner_count: int = 0
     had_downtime: bool = False
-    written_ms: int | None = None
-    """In a partition without a commit, the time of a record that arrived while the partition had its owner."""
+    earlier_s: float | None = None
+    """The time before the first sample, where only the timestamps of records show that time."""
+
+
+class Rewind(NamedTuple):
+    """`highest`: the offset from which a position went back. `times`: how often it did so without getting further."""
+
+    highest: int
+    at_s: float
+    times: int = 1
+
+
+class _Move(NamedTuple):
+    """A position that has gone forward since the last sample. `standstill`: what the move has ended."""
+
+    column: int
+    old: PartitionLag
+    entry: PartitionLag
+    standstill: Standstill | None
 
 
 def consumer_of(entry: PartitionLag) -> str | None:
@@ -65,12 +77,11 @@ class GroupHistory:
         self.lag = lag
         self.timeline = Timeline()
         self.standstills: dict[TopicPartition, Standstill] = {}
-        self.rewinds: dict[TopicPartition, tuple[int, float]] = {}
-        """The offset from which a position went back, and when."""
+        self.rewinds: dict[TopicPartition, Rewind] = {}
         self.held_since: dict[TopicPartition, tuple[int | None, float]] = {}
         """The last stable offset at which a transaction is open, and since when."""
         self.first_ends: dict[TopicPartition, int] = {}
-        """The end of each partition without a commit when it was first seen with a member."""
+        """The end of each partition without a commit when it was first seen with a consumer."""
         self.record_times: dict[TopicPartition, list[tuple[float, int]]] = {}
         """The time of some recent moves of each position, with the timestamp of the record behind the move."""
         self.slow: dict[TopicPartition, SlowWord] = {}
@@ -80,9 +91,12 @@ class GroupHistory:
         self.gap_s = -math.inf
         """When a trend last had to start again, because offsets could not be read."""
         self.rebalances = Rebalances()
-        self.commits: RecentCommits | None = None
+        self.habits = Habits()
+        self.has_past = False
+        self.watched_since_s = math.inf
+        """The time of the first sample that was not rebuilt from the past."""
         self.retry_s = -math.inf
-        """When to read `commits` again after a failure."""
+        """When to read the past again after a failure."""
         self.outage: str | None = None
         """Why the cluster itself keeps the group from committing."""
         self.kept_up = False
@@ -94,46 +108,54 @@ class GroupHistory:
         """The group could not be read since the latest sample."""
         self._step_s = 0.0
         self._losses: dict[TopicPartition, tuple[int, float]] = {}
-        self._waits_s: deque[float] = deque(maxlen=_WAITS_KEPT)
+        self._moved_s = -math.inf
+        self._absence_s = 0.0
 
     @property
     def samples(self) -> list[OffsetSample]:
         return self.timeline.samples
 
     @property
-    def interval_s(self) -> float:
-        """Return how long the group takes to commit a record. A single stall does not count as an interval."""
-        usual_s = median_low(self._waits_s) if len(self._waits_s) > 1 else 0.0
-        longest_s = max((wait_s for wait_s in self._waits_s if wait_s < patience_for(usual_s)), default=0.0)
-        logged_s = (self.commits and self.commits.interval_s) or 0.0
-        return min(MAX_PATIENCE_S / 2, max(USUAL_INTERVAL_S, longest_s, logged_s))
-
-    @property
     def allowance_s(self) -> float:
         """Return the age up to which the intervals of commits and samples explain an unread record."""
-        return 1.5 * self.interval_s + self._step_s + SLACK_S
+        return 1.5 * self.habits.interval_s + self._step_s + SLACK_S
+
+    @property
+    def has_backlog(self) -> bool:
+        """Return whether an unread record is older than the allowance."""
+        last = self.samples[-1]
+        earlier = latest_until(self.samples, last.at_s - self.allowance_s)
+        is_long = last.at_s - earlier.at_s >= self.allowance_s
+        columns = zip(self.timeline.places, last.committed, earlier.ends, strict=True)
+        return is_long and any(offset < end and place in self.standstills for place, offset, end in columns)
+
+    @property
+    def has_standing_consumer(self) -> bool:
+        """Return whether a whole consumer has missed a commit."""
+        return any(still_s >= self.habits.interval_s + SLACK_S for still_s in self._consumers_still_s())
 
     @property
     def may_wait_for_cluster(self) -> bool:
         """Return whether a whole consumer has begun to stand still, which a fault of the cluster would explain."""
-        from_s = 0.0 if self.outage else self.interval_s + SLACK_S
-        until_s = patience_for(self.interval_s)
-        stills = (still for still in self.standstills.values() if still.overtaken <= 1)
-        is_running = bool(self.lag.group.members or self.memberless_moves)
-        return is_running and any(from_s <= still.still_s < until_s for still in stills)
+        if not (stills_s := self._consumers_still_s()):
+            return False
+        from_s = 0.0 if self.outage else self.habits.interval_s + SLACK_S
+        until_s = patience_for(self.habits.interval_s)
+        return any(from_s <= still_s < until_s for still_s in stills_s)
+
+    def _consumers_still_s(self) -> set[float]:
+        is_running = self.lag.group.members or self.memberless_moves
+        return {still.still_s for still in self.standstills.values() if still.overtaken <= 1} if is_running else set()
 
     @property
     def unstarted(self) -> list[TopicPartition]:
-        """Return the partitions with records and an owner, but without a commit."""
+        """Return the partitions with records and a consumer, but without a commit."""
         rows = self.lag.partitions if self.first_ends else ()
-        return [row[:2] for row in rows if row.member and row.committed is None and row.end not in (None, row.start)]
+        return [row[:2] for row in rows if row[:2] in self.first_ends and row.end not in (None, row.start)]
 
-    def add_first_unread(self, records: Mapping[TopicPartition, OffsetAndTimestamp]) -> None:
-        """Note the records that such partitions got since the group's members last changed."""
-        for place, record in records.items():
-            if record.offset < self.first_ends.get(place, 0):
-                self.first_ends[place] = record.offset
-                self.standstills.setdefault(place, Standstill(is_from_start=True, written_ms=record.timestamp_ms))
+    def leftover(self, entry: PartitionLag) -> int:
+        """Return how many records the partition's consumer leaves uncommitted by habit; 0 without a consumer."""
+        return self.habits.leftover(entry.topic) if self.lag.group.members or self.memberless_moves > 1 else 0
 
     def aging(self, place: TopicPartition) -> float:
         """Return the seconds by which a moving position's time lag grows in a second; 0 if it does not."""
@@ -152,7 +174,12 @@ class GroupHistory:
             self._step_s /= 2  # the cluster may have refused commits for a part of the time
         self.lag, self.is_interrupted = self._with_abandoned(at_s, lag), False
         self._add_sample(at_s)
-        if not is_first:
+        if is_first:
+            self.watched_since_s = at_s
+            for entry in lag.partitions:
+                if entry.committed and entry.end is not None:
+                    self.habits.add_commit(entry.end - entry.committed)
+        else:
             self._follow_moves(at_s, earlier)
             self._add_losses(at_s)
         last = self.samples[-1]
@@ -160,14 +187,27 @@ class GroupHistory:
         self.rebalances.add(self._step_s, last.is_rebalancing, is_held)
         if UNKNOWN in last.ends:
             self.gap_s = at_s
+        if lag.group.members and not earlier.group.members:
+            self._forget_unowned_ends()
         self._follow_standstills(at_s, is_first)
         if lag.group.members:
-            if not earlier.group.members and at_s - self._step_s - self.started_s >= _DOWNTIME_S:
+            if not (is_first or earlier.group.members) and at_s - self._step_s - self.started_s >= _DOWNTIME_S:
                 self._end_downtime()
             self.members_seen_s = at_s
-        if bool(lag.group.members) != bool(earlier.group.members):
+        if not is_first and bool(lag.group.members) != bool(earlier.group.members):
+            self._follow_runs(at_s)
             self.memberless_moves, self.rewinds, self.started_s = 0, {}, at_s
-        thin(self.samples, max(HISTORY_S, 4 * self.interval_s))
+        thin(self.samples, max(HISTORY_S, 4 * self.habits.interval_s))
+
+    def _follow_runs(self, at_s: float) -> None:
+        """Note that the group has got its first member or lost its last. A job's run moves positions, and is not much
+        longer than the pause before the run."""
+        span_s = at_s - self.started_s if math.isfinite(self.started_s) else 0.0
+        if self.lag.group.members:
+            self._absence_s = span_s
+        else:
+            is_job = self._moved_s >= self.started_s and span_s <= 2 * self._absence_s
+            self.habits.absence_s = self._absence_s if is_job else 0.0
 
     def _with_abandoned(self, at_s: float, lag: GroupLag) -> GroupLag:
         """Keep the partitions without a commit while members restart, when the coordinator does not list them."""
@@ -190,7 +230,7 @@ class GroupHistory:
         """End the standstills of the positions that have moved, and add the time since the last sample to the rest."""
         before = {entry[:2]: entry for entry in earlier.partitions}
         oldest_s: dict[str | None, float] = {}  # by consumer, the age of the oldest record that it has just committed
-        waits_s, standing = [], []
+        moves, standing = [], []
         for index, (place, entry) in enumerate(zip(self.timeline.places, self.lag.partitions, strict=True)):
             old = before.get(place)
             offset = old.committed if old else None
@@ -202,16 +242,9 @@ class GroupHistory:
             if entry.committed is None:
                 continue
             if offset is not None and entry.committed < offset:
-                self.rewinds[place] = max(offset, self.rewinds.get(place, (0, 0.0))[0]), at_s
-                self.memberless_moves = 0
+                self._add_rewind(place, offset, entry.committed)
                 continue
-            if (
-                standstill
-                and standstill.owner_count <= 1
-                and not standstill.had_downtime
-                and bool(earlier.group.members) == bool(entry.member)
-            ):
-                waits_s.append(standstill.still_s)
+            moves.append(_Move(index, old or entry, entry, standstill))
             self._note_jump(index, old or entry, entry)
             self._add_record_time(at_s, entry)
             age_s = self.timeline.age_s(
@@ -219,11 +252,67 @@ class GroupHistory:
             )
             age_s = math.inf if offset is None and entry.committed <= self.first_ends.get(place, -1) else age_s
             oldest_s[consumer_of(entry)] = max(age_s, oldest_s.get(consumer_of(entry), 0.0))
-        if waits_s:
-            self._waits_s.append(min(waits_s))
+        if moves:
+            self._moved_s = at_s
+            self._learn_waits(moves, bool(earlier.group.members))
+            self._learn_steps(moves)
         if None in oldest_s and not self.lag.group.is_rebalancing:
             self.memberless_moves += 1
         self._extend(standing, oldest_s)
+
+    def _add_rewind(self, place: TopicPartition, from_offset: int, to_offset: int) -> None:
+        earlier, at_s = self.rewinds.get(place), self.samples[-1].at_s
+        if earlier and to_offset < earlier.highest:
+            self.rewinds[place] = Rewind(max(from_offset, earlier.highest), at_s, earlier.times + 1)
+        else:
+            self.rewinds[place] = Rewind(from_offset, at_s)
+        self.memberless_moves = 0
+
+    def _learn_waits(self, moves: Sequence[_Move], had_members: bool) -> None:
+        """Give the habits the waits that these moves have ended. A wait that a restart has ended is no habit."""
+        waits_s, partial, pause_s = {}, set(), 0.0
+        for _, old, entry, standstill in moves:
+            if standstill is None:
+                if old.committed is not None and not old.lag:
+                    self.habits.add_prompt_move(entry[:2])
+            elif standstill.owner_count <= 1 and not standstill.had_downtime and had_members == bool(entry.member):
+                waits_s[entry[:2]] = standstill.still_s
+                if standstill.overtaken <= 1 and standstill.still_s > pause_s:
+                    pause_s = standstill.still_s
+                if standstill.is_from_start or old.committed is None:
+                    partial.add(entry[:2])
+        if waits_s:
+            self.habits.add_waits(self._moved_s, waits_s, partial)
+            self.habits.add_pause(self._moved_s, pause_s)
+
+    def _learn_steps(self, moves: Sequence[_Move]) -> None:
+        """Give the habits the sizes and delays of these moves. A new owner may have committed an incomplete batch."""
+        largest: dict[str, tuple[int, int]] = {}  # by topic, the size and column of the largest move
+        for column, old, entry, _ in moves:
+            if old.committed is None or entry.committed is None or old.end is None or entry.end is None:
+                continue
+            if step := entry.committed - old.committed:
+                self.habits.add_commit(entry.end - entry.committed)
+                if consumer_of(old) == consumer_of(entry):
+                    self.habits.add_move(entry.topic, step, entry.end - old.end)
+                largest[entry.topic] = max((step, column), largest.get(entry.topic, (0, 0)))
+        for topic, (_, column) in largest.items():
+            if (delay_s := self._commit_delay_s(column)) is not None:
+                self.habits.add_delay(self._moved_s, topic, delay_s)
+
+    def _commit_delay_s(self, column: int) -> float | None:
+        """Estimate how old the newest committed record was at its commit; None if the samples are too few for that."""
+        samples, offset = self.samples, self.samples[-1].committed[column] - 1
+        number = min(len(samples) - 1, bisect_right(samples, offset, key=lambda sample: sample.ends[column]))
+        before, after = samples[max(0, number - 1)], samples[number]
+        if UNKNOWN < before.ends[column] < after.ends[column]:
+            share = (offset + 0.5 - before.ends[column]) / (after.ends[column] - before.ends[column])
+            age_s = samples[-1].at_s - before.at_s - share * (after.at_s - before.at_s)
+        elif samples[-1].at_s - after.at_s >= _AGING_S:
+            age_s = self.timeline.age_s(column, offset)
+        else:
+            return None
+        return age_s - min(self._step_s, self.habits.interval_s) / 2
 
     def _extend(self, standing: list[tuple[str | None, Standstill]], oldest_s: Mapping[str | None, float]) -> None:
         """Add the time since the last sample to these standstills, unless their consumer works off another backlog."""
@@ -272,13 +361,13 @@ class GroupHistory:
         members = self.lag.group.members
         joining = members[0] if len(members) == 1 else None  # a crash loop is seldom seen with an assignment
         for place, entry in zip(self.timeline.places, self.lag.partitions, strict=True):
-            unread = entry.lag
+            unread = entry.lag or 0
             if entry.committed is None:
-                first_end = self.first_ends.get(place, entry.end if entry.member else None)
+                first_end = self.first_ends.get(place, entry.end if entry.member or not members else None)
                 if first_end is not None:
                     first_ends[place] = first_end
-                    unread = unread or (entry.end or 0) > first_end
-            if unread or (entry.end is None and place in self.standstills):
+                    unread = unread or (entry.end or 0) - first_end
+            if (unread > 0 and unread > self.leftover(entry)) or (entry.end is None and place in self.standstills):
                 waited_s = min(SLACK_S, self._step_s / 2) if entry.committed is None else 0.0  # found a sample later
                 standstill = standstills[place] = self.standstills.get(place) or Standstill(waited_s, is_first)
                 if (owner := entry.member or joining) and owner.member_id != standstill.owner:
@@ -289,10 +378,15 @@ class GroupHistory:
                 held_since[place] = held if held and held[0] == entry.end else (entry.end, at_s)
         self.standstills, self.first_ends, self.held_since = standstills, first_ends, held_since
         self.record_times = {place: times for place, times in self.record_times.items() if place in standstills}
-        self.rewinds = {place: rewind for place, rewind in self.rewinds.items() if at_s - rewind[1] < _REWIND_SHOWN_S}
+        self.rewinds = {place: rewind for place, rewind in self.rewinds.items() if at_s - rewind.at_s < _REWIND_SHOWN_S}
 
     def _end_downtime(self) -> None:
         """Give a consumer that starts the whole patience, but once for each position: a crash loop starts often."""
         for standstill in self.standstills.values():
-            if not standstill.had_downtime and standstill.owner_count < CRASH_LOOP_OWNERS:
+            if standstill.still_s and not standstill.had_downtime and standstill.owner_count < CRASH_LOOP_OWNERS:
                 standstill.still_s, standstill.is_from_start, standstill.had_downtime = 0.0, False, True
+
+    def _forget_unowned_ends(self) -> None:
+        """Let a first member begin at the end of the partitions without a commit, as auto.offset.reset may demand."""
+        owned = {place for place, standstill in self.standstills.items() if standstill.owner_count}
+        self.first_ends = {place: end for place, end in self.first_ends.items() if place in owned}

@@ -5,7 +5,7 @@ The model sends no request and reads no clock, so the same samples always give t
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.groups.lag.history import GroupHistory
@@ -15,6 +15,7 @@ from logctl.admin.groups.lag.trend import HISTORY_S
 from logctl.admin.groups.lag.verdict import LagVerdict, judge_group
 from logctl.admin.groups.share_verdict import ShareHistory
 from logctl.admin.groups.streams_status import is_unready
+from logctl.admin.listings.units import duration_text
 from logctl.client.admin.group_kinds import SHARE
 
 
@@ -32,15 +33,17 @@ class LagModel:
     """Keeps the samples of groups, and judges each group by its samples."""
 
     def __init__(self, limits: LagLimits | None = None) -> None:
-        self._limits = limits or LagLimits()
-        self._shares = ShareHistory(self._limits.patience_s, self._limits.trend_s)
-        self._now_ms = 0
+        self.limits = limits or LagLimits()
+        self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
+        self._looks = self.now_ms = 0
         self.histories: dict[str, GroupHistory] = {}
+        self.allowed_delays: Mapping[str, float] = {}
+        """In seconds, as operators have declared them for groups."""
 
     def add(self, at_s: float, lags: Sequence[GroupLag], now_ms: int = 0) -> None:
         """Keep a sample. `at_s` is of any steady clock, and `now_ms` of the clock that timestamps are compared with.
         For a group that the sample lacks, the time until its next sample counts at most in part."""
-        self._now_ms = now_ms
+        self.now_ms, self._looks = now_ms, self._looks + 1
         self._shares.add(at_s, (lag for lag in lags if lag.group.kind == SHARE))
         absent, self.histories = self.histories, {}
         for lag in lags:
@@ -51,6 +54,11 @@ class LagModel:
         for name, history in absent.items():
             if at_s - history.samples[-1].at_s < HISTORY_S:
                 history.is_interrupted, self.histories[name] = True, history
+
+    def has_rates(self, lags: Sequence[GroupLag]) -> bool:
+        """Return whether any of these groups has more than its first sample."""
+        histories = (self.histories.get(lag.group.name) for lag in lags)
+        return any(len(history.samples) > 1 if history else self._looks > 1 for history in histories)
 
     def has_unread(self, lag: GroupLag) -> bool:
         """Return whether the group is known to have unread records, also in a partition without a commit."""
@@ -71,10 +79,13 @@ class LagModel:
             verdicts = self._shares.judge(lag)
         else:
             history = self.histories[lag.group.name]
-            lag, verdicts = history.lag, tuple(GroupRules(history, self._limits, self._now_ms, is_watcher).verdicts())
+            lag, verdicts = history.lag, tuple(GroupRules(history, self.limits, self.now_ms, is_watcher).verdicts())
             history.kept_up = all(verdict.word == "ok" and not verdict.progress for verdict in verdicts)
         if is_batch_job and not lag.group.members:
             verdicts = tuple(map(_between_runs, verdicts))
+        if allowed_s := self.allowed_delays.get(lag.group.name):
+            pairs = zip(verdicts, lag.partitions, strict=True)
+            verdicts = tuple(_with_allowed_delay(verdict, entry, allowed_s, self.now_ms) for verdict, entry in pairs)
         if lag.group.kind == SHARE:
             return _judged_share(lag, verdicts)
         whole = _summed_up(lag, verdicts)
@@ -90,6 +101,21 @@ def _between_runs(verdict: LagVerdict) -> LagVerdict:
         return verdict
     reason = "the records wait for the group's next run"
     return LagVerdict("ok", reason, verdict.commit_rate, verdict.produce_rate, progress="between-runs")
+
+
+def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: float, now_ms: int) -> LagVerdict:
+    """Return the verdict by the age of the oldest unread record, or else by the time that the position has stood."""
+    age_s = verdict.still_s if entry.oldest_ms is None else (now_ms - entry.oldest_ms) / 1000
+    allowed = f"the allowed delay of {duration_text(allowed_s * 1000)}"
+    if age_s > allowed_s:
+        if verdict.word not in ("ok", None, "behind"):
+            return verdict
+        reason = f"the oldest unread record has waited for {duration_text(age_s * 1000)}, longer than {allowed}"
+        return verdict._replace(word="behind", reason=reason, progress="overdue", is_pending=False, is_confirmed=True)
+    if age_s and verdict.word in (None, "behind", "falling-behind", "stalled", "stopped"):
+        reason = f"the unread records are within {allowed}"
+        return LagVerdict("ok", reason, verdict.commit_rate, verdict.produce_rate, progress="delayed")
+    return verdict
 
 
 def _summed_up(group: GroupLag, verdicts: Sequence[LagVerdict]) -> LagVerdict:

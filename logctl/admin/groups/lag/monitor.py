@@ -16,6 +16,7 @@ from logctl.admin.groups.lag.quotas import QuotaTracker
 from logctl.admin.groups.lag.reading import lag_of_groups, times_for, with_transactions
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
+from logctl.client.admin.group_kinds import Group
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
@@ -105,7 +106,7 @@ class LagMonitor:
         at_s = self._clock()
         complete_histories(self._model, probes, at_s)
         running = [lag for lag in lags if lag.group.members and self._model.has_unread(lag)]
-        if running and self.looks > 1 and at_s >= self._next_probe_s:
+        if self._model.has_rates(running) and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
             self._has_quotas, self._next_probe_s = bool(quotas), at_s + min(_PROBE_EVERY_S, self.looks)
             self._quotas.add(at_s, [self._model.judge(lag) for lag in running if quotas], quotas, probes)
@@ -115,6 +116,6 @@ class LagMonitor:
         return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))
 
 
-def _lagging(lags: Sequence[GroupLag]) -> list[str]:
+def _lagging(lags: Sequence[GroupLag]) -> list[Group]:
     """Return the groups whose commits the first sample may need."""
-    return [lag.group.name for lag in lags if any(entry.lag or is_unstarted(entry) for entry in lag.partitions)]
+    return [lag.group for lag in lags if any(entry.lag or is_unstarted(entry) for entry in lag.partitions)]

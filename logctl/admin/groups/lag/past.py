@@ -1,28 +1,95 @@
-"""Adds to the histories of lagging groups what their samples do not show."""
+"""Adds to the histories of lagging groups what their samples do not show: the past, and faults of the cluster.
+
+Every lagging group gets its commit interval from a short read of the offsets topic. Only a group whose unread records
+are not new costs more: searches for its earlier end offsets and, on a busy cluster, a longer read.
+"""
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final
 
+from logctl.admin.groups.lag.history import GroupHistory
 from logctl.admin.groups.lag.model import LagModel
-from logctl.admin.groups.lag.probes import ClusterProbes
+from logctl.admin.groups.lag.probes import PAST_S, ClusterProbes
 
-_JOIN_MS: Final = 10_000
-"""A new member may skip the records of this time, before it has looked up the end."""
-_RETRY_COMMITS_S: Final = 60.0
+if TYPE_CHECKING:
+    from logctl.admin.timeline.group_log import GroupLog
+
+_AGES_S: Final = (*range(PAST_S, 600, -40), *range(600, 180, -20), *range(180, 0, -10), 5)
+_NEW_S: Final = 25.0
+_RETRY_S: Final = 60.0
 
 
 def complete_histories(model: LagModel, probes: ClusterProbes, at_s: float) -> None:
-    """Read the earlier commits of lagging groups once, and the faults of the cluster that may hold a group up."""
+    """Read the past of each lagging group once, and the faults of the cluster that may hold a group up. A group that
+    has been watched for a while takes only its habits from the past."""
     histories = model.histories
-    lagging = {name: history for name, history in histories.items() if history.standstills or history.unstarted}
-    if names := [name for name, history in lagging.items() if not history.commits and history.retry_s <= at_s]:
-        commits = probes.recent_commits(names)
-        for name in names:
-            lagging[name].commits, lagging[name].retry_s = commits.get(name), at_s + _RETRY_COMMITS_S
-            if name in commits and (places := lagging[name].unstarted):
-                lagging[name].add_first_unread(probes.first_written(places, commits[name].changed_ms + _JOIN_MS))
-    standing = [history for history in lagging.values() if history.may_wait_for_cluster]
-    outages = probes.outages([history.lag.group.name for history in standing]) if standing else {}
+    due = {name: history for name, history in histories.items() if history.retry_s <= at_s and _lacks_past(history)}
+    suspects = {name: history for name, history in due.items() if _is_suspect(history, model.now_ms)}
+    logs = _read_patterns(suspects | {name: due[name] for name in due if not due[name].habits.pattern}, probes, at_s)
+    rebuilt = _rebuilt({name: suspects[name] for name in suspects if name in logs}, logs, model, probes)
+    standing = {name for name, history in histories.items() if history.may_wait_for_cluster}
+    standing.update(name for name, history in rebuilt.items() if history.has_standing_consumer)
+    outages = probes.outages(standing) if standing else {}
+    for name, history in rebuilt.items():
+        if len(histories[name].samples) == 1 and name not in outages:
+            histories[name] = history
+        else:
+            histories[name].habits, histories[name].has_past = history.habits, True
     for name, history in histories.items():
         history.outage = outages.get(name)
+    model.allowed_delays = probes.allowed_delays()
+
+
+def _lacks_past(history: GroupHistory) -> bool:
+    return not (history.has_past or history.is_interrupted) and bool(history.standstills or history.unstarted)
+
+
+def _is_suspect(history: GroupHistory, now_ms: int) -> bool:
+    """Return whether the group has unread records that are not new, and has been watched for less than `PAST_S`."""
+    if history.samples[-1].at_s - history.watched_since_s >= PAST_S:
+        return False
+    if len(history.samples) > 1:
+        return history.has_backlog
+    rows = (entry for entry in history.lag.partitions if entry.lag)
+    is_old = any(not entry.member or now_ms - (entry.oldest_ms or 0) > _NEW_S * 1000 for entry in rows)
+    return is_old or bool(history.unstarted)
+
+
+def _read_patterns(histories: Mapping[str, GroupHistory], probes: ClusterProbes, at_s: float) -> dict[str, GroupLog]:
+    """Give these histories their commit patterns, and return the logs that could be read."""
+    if not histories:
+        return {}
+    from logctl.admin.groups.lag.commit_pattern import pattern_of
+
+    logs = probes.recent_logs([history.lag.group for history in histories.values()])
+    for name, history in histories.items():
+        if name in logs:
+            history.habits.pattern = pattern_of(logs[name])
+        else:
+            history.retry_s = at_s + _RETRY_S
+    return logs
+
+
+def _rebuilt(
+    histories: Mapping[str, GroupHistory], logs: Mapping[str, GroupLog], model: LagModel, probes: ClusterProbes
+) -> dict[str, GroupHistory]:
+    """Return these histories as a watcher would have them. A retired group of quiet topics needs no longer read."""
+    if not histories:
+        return {}
+    from logctl.admin.groups.lag.replay import GroupPast, replayed
+
+    times_ms = [model.now_ms - round(age_s * 1000) for age_s in _AGES_S]
+    rows = (entry for history in histories.values() for entry in history.lag.partitions)
+    ends = probes.earlier_ends({row[:2]: (row.start or 0, row.end) for row in rows if row.end is not None}, times_ms)
+    pasts = {name: GroupPast(logs[name], times_ms, ends, model.now_ms) for name in histories}
+    cut_short = [
+        history.lag.group
+        for name, history in histories.items()
+        if not (logs[name].spans and logs[name].spans[-1][0] <= times_ms[1])
+        and (history.lag.group.members or any(map(pasts[name].write_times_ms, history.lag.partitions)))
+    ]
+    for name, log in probes.earlier_logs(cut_short, times_ms).items() if cut_short else ():
+        pasts[name] = pasts[name]._replace(log=log)
+    return {name: replayed(history, pasts[name], model.limits.trend_s) for name, history in histories.items()}

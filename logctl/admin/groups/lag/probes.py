@@ -1,4 +1,4 @@
-"""The requests that explain a lag: earlier commits, quotas, and faults of the cluster itself.
+"""The requests that explain a lag: earlier commits and end offsets, quotas, and faults of the cluster itself.
 
 They need further rights, so each may fail. A failure never makes a verdict better: the verdict takes more samples, or
 lacks its explanation.
@@ -6,35 +6,38 @@ lacks its explanation.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.groups.lag.declared import allowed_delays
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.admin.partition_offsets import OffsetAndTimestamp, spots_at
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.commit_times import RecentCommits
     from logctl.admin.quotas.quotas import Quota
+    from logctl.admin.timeline.group_log import GroupLog
+    from logctl.client.admin.group_kinds import Group
     from logctl.client.admin.quotas import ObservedRate
     from logctl.security.quotas import Names
 
 CONSUMER_RATE: Final = "consumer_byte_rate"
+PAST_S: Final = 1200
+"""How much of a group's past is read."""
+_RECENT_BYTES: Final = 256 << 10
+_EARLIER_BYTES: Final = 2 << 20
+"""Both are for each partition of the offsets topic."""
 _TIMEOUT_S: Final = 5.0
-_AHEAD_MAX_AGE_S: Final = 1.0
-"""With older commits, a group would seem to have stood still for longer than it has."""
 
 
 class ProbedAhead(NamedTuple):
-    """What was read before the model asked for it: the commits of the groups in `asked`."""
+    """What was read before the model asked for it: the logs of the groups in `asked`."""
 
     asked: frozenset[str]
-    commits: dict[str, RecentCommits]
-    lifetime: Deadline
+    logs: dict[str, GroupLog]
 
 
 class ClusterProbes:
@@ -43,31 +46,42 @@ class ClusterProbes:
     def __init__(self, cluster: Cluster, deadline: Deadline, ahead: ProbedAhead | None = None) -> None:
         self._cluster, self._ahead = cluster, ahead
         self.broker_count = len(cluster.brokers)
-        self._deadline = deadline.at_most(min(_TIMEOUT_S, deadline.left_s / 2))
+        self._limit = deadline.at_most(deadline.left_s * 0.75)
 
-    def read_ahead(self, groups: Collection[str]) -> ProbedAhead | None:
-        """In a reading without timeouts, read the groups' commits for a later `recent_commits`."""
+    @property
+    def _deadline(self) -> Deadline:
+        """Return the time for one read, which leaves time for the next read if a broker does not answer."""
+        return self._limit.at_most(min(_TIMEOUT_S, self._limit.left_s * 0.6))
+
+    def read_ahead(self, groups: Collection[Group]) -> ProbedAhead | None:
+        """In a reading without timeouts, read the groups' logs for a later `recent_logs`."""
         reading = self._cluster.reading
         if reading is None or reading.has_timeouts or not groups:
             return None
-        commits = self.recent_commits(groups)
-        return ProbedAhead(frozenset(commits if reading.has_timeouts else groups), commits, Deadline(_AHEAD_MAX_AGE_S))
+        logs = self.recent_logs(groups)
+        asked = frozenset(logs if reading.has_timeouts else (group.name for group in groups))
+        return ProbedAhead(asked, logs)
 
-    def recent_commits(self, groups: Collection[str]) -> dict[str, RecentCommits]:
-        from logctl.admin.groups.commit_times import recent_commits
+    def recent_logs(self, groups: Collection[Group]) -> dict[str, GroupLog]:
+        """Return the groups' newest records in the offsets topic."""
+        ahead = self._ahead
+        if ahead and all(group.name in ahead.asked for group in groups):
+            return ahead.logs
+        return recent_logs(self._cluster, _member_ids(groups), self._deadline)
 
-        if (ahead := self._ahead) and ahead.asked.issuperset(groups) and not ahead.lifetime.expired:
-            return ahead.commits
-        return recent_commits(self._cluster, groups, self._deadline)
+    def earlier_logs(self, groups: Collection[Group], times_ms: Sequence[int]) -> dict[str, GroupLog]:
+        """Return more of the groups' records, at least those near some of these times."""
+        return _logs(self._cluster, _member_ids(groups), times_ms, self._deadline, _EARLIER_BYTES)
 
-    def first_written(
-        self, places: Collection[TopicPartition], since_ms: int
-    ) -> dict[TopicPartition, OffsetAndTimestamp]:
-        """Return the first record since that time, for the partitions that have such a record."""
-        with suppress(LogctlError):
-            spots = spots_at(self._cluster, places, since_ms, True, self._deadline).found
-            return {place: spot for place, spot in spots.items() if spot.offset >= 0 and spot.timestamp_ms <= now_ms()}
-        return {}
+    def earlier_ends(
+        self, edges: Mapping[TopicPartition, tuple[int, int]], times_ms: Sequence[int]
+    ) -> dict[TopicPartition, list[int]]:
+        from logctl.admin.timeline.end_search import ends_at
+
+        return ends_at(self._cluster, edges, times_ms, self._deadline)
+
+    def allowed_delays(self) -> Mapping[str, float]:
+        return allowed_delays(self._cluster)
 
     def consumer_quotas(self) -> list[Quota]:
         from logctl.admin.quotas.quotas import list_quotas
@@ -107,3 +121,21 @@ class ClusterProbes:
         needed = max((int(entry.value or 1) for entry in described.get(OFFSETS_TOPIC, ())), default=1)
         refusing = {entry.partition_index for entry in shrunk if len(entry.isr_nodes) < needed}
         return [group for group in groups if partition_for(group, len(partitions)) in refusing]
+
+
+def recent_logs(cluster: Cluster, members: Mapping[str, frozenset[str]], deadline: Deadline) -> dict[str, GroupLog]:
+    """Return the newest records of the groups that can be read. `members`: the member ids of each group."""
+    return _logs(cluster, members, [now_ms() - PAST_S * 1000], deadline, _RECENT_BYTES)
+
+
+def _logs(
+    cluster: Cluster, members: Mapping[str, frozenset[str]], times_ms: Sequence[int], deadline: Deadline, max_bytes: int
+) -> dict[str, GroupLog]:
+    from logctl.admin.timeline.offsets_topic import read_group_logs
+
+    logs = read_group_logs(cluster, members, times_ms, deadline, max_bytes)
+    return {name: log for name, log in logs.items() if log.reaches_present}
+
+
+def _member_ids(groups: Collection[Group]) -> dict[str, frozenset[str]]:
+    return {group.name: frozenset(member.member_id for member in group.members) for group in groups}

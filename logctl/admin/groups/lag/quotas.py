@@ -76,10 +76,13 @@ class QuotaTracker:
         if name not in self._reached or not judged.found.group.members:
             return judged
         exceeded = self._exceeded.get(name)
-        if exceeded and exceeded.last_s - exceeded.first_s >= _EXCEEDED_S and judged.found.total:
+        waits_s = 0.0 if judged.verdict.progress == "delayed" else _EXCEEDED_S
+        if exceeded and exceeded.last_s - exceeded.first_s >= waits_s and judged.found.total:
             pairs = zip(judged.found.partitions, judged.partitions, strict=True)
             partitions = tuple(_outrun(verdict) if entry.lag else verdict for entry, verdict in pairs)
             judged = judged._replace(verdict=_outrun(judged.verdict), partitions=partitions)
+        elif exceeded:
+            judged = judged._replace(partitions=tuple(map(_awaited, judged.partitions)))
         return judged._replace(quota=self._reached[name].quota) if _is_slow(judged.verdict) else judged
 
 
@@ -108,3 +111,7 @@ def _outrun(verdict: LagVerdict) -> LagVerdict:
         return verdict
     reason = "more is written than the consumers may read"
     return LagVerdict("falling-behind", reason, verdict.commit_rate, verdict.produce_rate, never=True)
+
+
+def _awaited(verdict: LagVerdict) -> LagVerdict:
+    return verdict._replace(is_pending=True) if verdict.word == "ok" else verdict

@@ -4,10 +4,11 @@
     unsubscribed    records are unread, and the members subscribe to other topics only
     expired         the position lies before the partition's start, or has lately jumped from there
     out-of-range    the position lies behind the partition's end
-    ok              nothing is unread
+    ok              nothing is unread, apart from what the consumer always leaves uncommitted
     stopped         no member owns the partition, and nothing commits
     stalled         the position has stood still for the patience, or while its consumer read newer records elsewhere
     rewinding       the position went back, and is still behind where it had been
+    ok              the partition's rhythm or the usual delay explains the lag (`habits.py`)
     falling-behind  the lag of the partition's consumer keeps growing (`trend.py`); `behind` if it stays, or
                     if the group spends most of its time in long rebalances
     ok              the commit interval explains the lag, or the consumer catches up
@@ -15,38 +16,39 @@
 
 A partition that is ok is `blocked` instead, if an open transaction has held records back for long.
 
-Clients work through one partition's fetch at a time. So rates and trends are those of the whole consumer, and a
-position does not count as standing still while its consumer works off another backlog.
+A position does not count as standing still while its consumer works off another backlog.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import math
 from functools import cached_property, lru_cache
-from itertools import pairwise
 from typing import Final, NamedTuple
 
+from logctl.admin.groups.lag.habits import UsualDelay
 from logctl.admin.groups.lag.history import (
     CRASH_LOOP_OWNERS,
     GroupHistory,
     Standstill,
-    consumer_of,
 )
 from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.pace import Pace, Paces
 from logctl.admin.groups.lag.rebalances import REBALANCING_SHARE
-from logctl.admin.groups.lag.trend import TREND_S, LagPoint, SlowWord, latest_until, slow_word
-from logctl.admin.groups.lag.verdict import MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
+from logctl.admin.groups.lag.trend import SLACK_S, TREND_S, latest_until
+from logctl.admin.groups.lag.verdict import MAX_PATIENCE_S, MAX_POLL_S, PATIENCE_S, LagVerdict, patience_for
 from logctl.admin.groups.lag.words import Progress
 from logctl.admin.listings.units import duration_text
-from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample
 from logctl.admin.wording import counted
 from logctl.client.admin.group_kinds import classic_subscriptions, topics_read
 from logctl.client.positions import TopicPartition
 
-_RATES_S: Final = 30.0
 _OVERTAKEN_S: Final = 30.0
 _OVERTAKEN_SAMPLES: Final = 5
-_RECOVERED_SHARE: Final = 0.7
+_LATE: Final = 1.5
+"""How much longer than usual a pause may be."""
+_DISCOVERY_S: Final = 300.0
+"""How often jobs that assign partitions to themselves look for new partitions by default."""
+_REPEATS: Final = 3
 _HANGING_S: Final = 0.8 * MAX_POLL_S
 _CONSOLE_GROUP: Final = "console-consumer-"
 """Without --group, Apache Kafka's console consumer has this prefix and never commits."""
@@ -55,6 +57,7 @@ _RESTART_S: Final = 60.0
 
 _ALL_READ: Final = LagVerdict("ok", "the group has read all records")
 _KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
+_LEFTOVER: Final = LagVerdict("ok", "the consumer always leaves so few records uncommitted")
 _BETWEEN_REBALANCES: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
 _EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset", progress="never-committed")
@@ -73,44 +76,32 @@ class LagLimits(NamedTuple):
     trend_s: float = TREND_S
 
 
-class _Pace(NamedTuple):
-    """A consumer's progress. `reads`, `writes`: the samples between which the rates are taken. `gain`: the records a
-    second by which the lag shrinks."""
-
-    reads: tuple[OffsetSample, OffsetSample]
-    reads_s: float
-    writes: tuple[OffsetSample, OffsetSample]
-    lag: int
-    gain: float
-    has_moved: bool
-    slow: SlowWord | None
-
-
 class GroupRules:
     """Judges the latest sample of a group."""
 
     def __init__(self, history: GroupHistory, limits: LagLimits, now_ms: int, is_watcher: bool = False) -> None:
         self._awaits_second_sample = is_watcher and len(history.samples) == 1
         self._history, self._limits, self._now_ms = history, limits, now_ms
-        self._group, self._rows, self._commits = history.lag.group, history.lag.partitions, history.commits
+        self._group, self._rows, self._habits = history.lag.group, history.lag.partitions, history.habits
         self._at_s = history.samples[-1].at_s
-        self._interval_s, self._allowance_s = history.interval_s, history.allowance_s
+        self._interval_s, self._allowance_s = history.habits.interval_s, history.allowance_s
         self._patience_s = patience_for(self._interval_s) if limits.patience_s is None else limits.patience_s
+        self._paces = Paces(history, limits.trend_s)
+        self._delays: dict[str, UsualDelay] = {}
 
     def verdicts(self) -> list[LagVerdict]:
         """Return the verdicts in the order of the partitions."""
-        paces = self._paces() if len(self._history.samples) > 1 else {}
         verdicts = []
         for index, entry in enumerate(self._rows):
-            pace = paces.get(index)
+            pace = self._paces.by_index.get(index)
             verdict = self._verdict(index, entry, pace)
             if pace:
                 verdict = self._with_rates(verdict, index, entry, pace)
             verdicts.append(self._with_transaction(verdict, entry) if entry.held_back else verdict)
-        self._keep_slow(paces)
+        self._paces.keep_slow()
         return verdicts
 
-    def _verdict(self, index: int, entry: PartitionLag, pace: _Pace | None) -> LagVerdict:
+    def _verdict(self, index: int, entry: PartitionLag, pace: Pace | None) -> LagVerdict:
         if entry.end is None:
             return _NO_END
         standstill = self._history.standstills.get(entry[:2])
@@ -123,14 +114,14 @@ class GroupRules:
             return verdict
         if standstill is None:
             is_between = self._history.rebalances.is_endless and self._is_written and not self._history.standstills
-            return _BETWEEN_REBALANCES if is_between else _ALL_READ
+            return _BETWEEN_REBALANCES if is_between else _LEFTOVER if entry.lag else _ALL_READ
         if outage := self._history.outage:
             return LagVerdict(None, f"the consumer is not judged while {outage}")
         if not self._is_owned(entry, standstill) and (verdict := self._without_consumer(entry, standstill)):
             return verdict
         if entry.may_be_markers and standstill.still_s > min(self._allowance_s, self._patience_s / 2):
             return LagVerdict(None, "no unread record was fetched, and the lag may consist of transaction markers")
-        return self._stalled(entry, standstill) or self._moving(index, entry, standstill, pace)
+        return self._stalled(index, entry, standstill) or self._moving(index, entry, standstill, pace)
 
     def _unread(self, entry: PartitionLag) -> int:
         """Count the unread records; without a commit, those that were written since a member got the partition."""
@@ -139,9 +130,19 @@ class GroupRules:
     def _record_age_s(self, entry: PartitionLag) -> float | None:
         return None if entry.oldest_ms is None else (self._now_ms - entry.oldest_ms) / 1000
 
-    def _unmoved_s(self, entry: PartitionLag) -> float:
-        """Return for how long the offsets topic shows neither a move of the position nor a change of the members."""
-        return (self._now_ms - self._commits.unmoved_since_ms(entry[:2])) / 1000 if self._commits else 0.0
+    def _rhythm_s(self, entry: PartitionLag) -> float:
+        return self._habits.rhythm_s(entry[:2], self._at_s, self._history.standstills[entry[:2]].overtaken <= 1)
+
+    def _usual_delay(self, topic: str) -> UsualDelay:
+        if topic not in self._delays:
+            self._delays[topic] = self._habits.usual_delay(topic)
+        return self._delays[topic]
+
+    def _patience_with(self, habit_s: float) -> float:
+        """Return the patience with a consumer that is used to pausing for this long. The operator's patience stays."""
+        if self._limits.patience_s is not None or habit_s <= self._allowance_s:
+            return self._patience_s
+        return min(MAX_PATIENCE_S, max(self._patience_s, _LATE * habit_s + self._allowance_s))
 
     # -- whether a consumer runs ---------------------------------------------------------------------------------------
 
@@ -173,7 +174,8 @@ class GroupRules:
     @cached_property
     def _is_self_assigned(self) -> bool:
         """Return whether a consumer that is no member has been committing. A single move may be a reset."""
-        is_logged = self._commits is not None and self._commits.is_self_assigned and not self._had_members
+        pattern = self._habits.pattern
+        is_logged = pattern is not None and pattern.is_self_assigned and not self._had_members
         return is_logged or self._history.memberless_moves >= 2
 
     @cached_property
@@ -184,21 +186,40 @@ class GroupRules:
     def _is_written(self) -> bool:
         return self._history.samples[0].ends != self._history.samples[-1].ends
 
+    @cached_property
+    def _has_offsets(self) -> bool:
+        return any(entry.committed is not None for entry in self._rows)
+
+    @cached_property
+    def _is_between_runs(self) -> bool:
+        """Return whether the group is a job whose next run is not yet late, and whose last run left no old records."""
+        absent_s, usual_s = self._at_s - self._history.started_s, self._habits.absence_s
+        if self._group.members or usual_s < _RESTART_S or absent_s >= self._patience_with(usual_s):
+            return False
+        before_run = latest_until(self._history.samples, self._history.started_s - usual_s)
+        is_covered = before_run.at_s < self._history.started_s
+        pairs = zip(self._rows, before_run.ends, strict=True)
+        return not (is_covered and any(entry.lag and (entry.committed or 0) + 1 < end for entry, end in pairs))
+
     def _without_consumer(self, entry: PartitionLag, standstill: Standstill) -> LagVerdict | None:
         """Return the verdict on a partition without a member, or None if a consumer commits all the same."""
-        if entry.lag is None:
+        if entry.lag is None and (self._group.members or not self._has_offsets):
             return _NO_COMMIT
-        commits, age_s, still_s = self._commits, self._record_age_s(entry), standstill.still_s
-        if commits and standstill.is_from_start and not (self._history.memberless_moves or self._had_members):
-            silent_s = (self._now_ms - commits.silent_since_ms) / 1000
-            still_s = max(still_s, silent_s if age_s is None else min(silent_s, age_s))
-        is_confirmed = still_s >= self._patience_s
+        pattern, age_s, still_s = self._habits.pattern, self._record_age_s(entry), standstill.still_s
+        if standstill.is_from_start and not (self._is_self_assigned and still_s <= self._interval_s):
+            still_s += standstill.earlier_s or 0.0
+        is_confirmed = still_s >= self._patience_with(self._rhythm_s(entry))
         if self._is_self_assigned and (not is_confirmed or standstill.overtaken > 1):
             return None
+        if self._is_between_runs:
+            reason = f"the records wait for the next run; the group usually pauses for {_text(self._habits.absence_s)}"
+            return LagVerdict("ok", reason, progress="between-runs")
+        if entry.lag is None and not is_confirmed:
+            return _NO_COMMIT
         unread = self._unread(entry)
         if self._group.members:
             return _stopped(unread, still_s, True)
-        has_ended = self._had_members or bool(commits and commits.is_recent)
+        has_ended = self._had_members or bool(pattern and pattern.active_ms)
         is_new = not has_ended and age_s is not None and age_s < self._patience_s
         if not is_confirmed and (self._is_written or is_new or self._awaits_second_sample):
             reason = f"no member owns the partition, with {counted(unread, 'record')} unread; a consumer may be "
@@ -211,14 +232,14 @@ class GroupRules:
 
     # -- a position that stands still ----------------------------------------------------------------------------------
 
-    def _stalled(self, entry: PartitionLag, standstill: Standstill) -> LagVerdict | None:
-        still_s, patience_s = standstill.still_s, self._patience_s
-        logged_s = self._commits.interval_s if self._commits else None
-        if logged_s is not None and still_s > logged_s + 1:
+    def _stalled(self, index: int, entry: PartitionLag, standstill: Standstill) -> LagVerdict | None:
+        if not (still_s := standstill.still_s):
+            return None
+        if (logged_s := self._habits.logged_interval_s) is not None and still_s > logged_s + 1:
             still_s = max(still_s, self._earlier_still_s(entry, standstill))
-        if self._limits.patience_s is None and standstill.overtaken >= _OVERTAKEN_SAMPLES:
-            patience_s = min(patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
-        if still_s < patience_s or not standstill.still_s:
+        if still_s < self._patience_in(entry, standstill):
+            return None
+        if self._limits.patience_s is None and self._is_delayed_as_usual(index, entry):
             return None
         progress = self._kind_of_stall(standstill)
         span, unread = duration_text(still_s * 1000), counted(self._unread(entry), "record")
@@ -227,22 +248,51 @@ class GroupRules:
             reason = f"the group has never committed, although at least {unread} arrived in {span}"
         reason += _STALL_TEXTS.get(progress, "")
         progress = "never-committed" if entry.committed is None and progress != "rebalancing" else progress
-        blames = progress in ("stuck-partition", "restarting") or still_s >= MAX_POLL_S
+        blames = self._blames_record(entry, progress, still_s)
         return LagVerdict("stalled", reason, never=True, still_s=still_s, progress=progress, blames_record=blames)
 
-    def _earlier_still_s(self, entry: PartitionLag, standstill: Standstill) -> float:
-        """Return how long the position has stood by the times of its record and of the group's commits."""
-        if not standstill.is_from_start or standstill.owner_count > 1 or consumer_of(entry) in self._busy_consumers:
-            return 0.0
-        written_ms = standstill.written_ms or entry.oldest_ms or self._now_ms
-        age_s = (self._now_ms - written_ms) / 1000
-        return min(age_s, self._unmoved_s(entry)) if self._commits else age_s
+    def _patience_in(self, entry: PartitionLag, standstill: Standstill) -> float:
+        """Return how long a position may stand. That time is short if the consumer is used to committing the partition
+        as promptly as the others, which it still reads."""
+        rhythm_s = self._rhythm_s(entry)
+        if self._limits.patience_s is not None or rhythm_s > self._allowance_s:
+            return self._patience_with(rhythm_s)
+        if entry.committed is None and not entry.member and self._is_self_assigned:
+            return self._patience_with(_DISCOVERY_S / _LATE)
+        if standstill.overtaken >= _OVERTAKEN_SAMPLES and entry.topic in self._moving_topics:
+            return min(self._patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
+        return self._patience_s
 
     @cached_property
-    def _busy_consumers(self) -> set[str | None]:
-        """Return the consumers that have lately committed in front of an old record."""
-        moved = (entry for entry in self._rows if self._commits and self._unmoved_s(entry) < self._patience_s)
-        return {consumer_of(entry) for entry in moved if (self._record_age_s(entry) or 0.0) > self._patience_s}
+    def _moving_topics(self) -> set[str]:
+        first, last = self._history.samples[0], self._history.samples[-1]
+        offsets = zip(self._rows, first.committed, last.committed, strict=True)
+        return {entry.topic for entry, before, after in offsets if before != after}
+
+    def _earlier_still_s(self, entry: PartitionLag, standstill: Standstill) -> float:
+        """Return how long the position has stood if the timestamps of its records are the times of their arrival."""
+        if not standstill.is_from_start:
+            return 0.0
+        if standstill.earlier_s is not None:
+            return standstill.earlier_s + standstill.still_s
+        return 0.0 if self._habits.pattern or standstill.owner_count > 1 else self._record_age_s(entry) or 0.0
+
+    def _blames_record(self, entry: PartitionLag, progress: Progress, still_s: float) -> bool:
+        """Return whether the next record is the likely cause of a stall. A slow consumer, a dead instance and a poll
+        that takes too long hold up all partitions of a member."""
+        if progress == "stuck-partition":
+            own = [row[:2] for row in self._rows if entry.member and row.member is entry.member]
+            return 0 < len(self._late.intersection(own)) <= len(own) / 2
+        is_alive = entry.member is not None and entry.member.instance_id is None and still_s >= MAX_POLL_S
+        return len(self._late) == 1 and (progress == "restarting" or (progress == "stuck-consumer" and is_alive))
+
+    @cached_property
+    def _late(self) -> set[TopicPartition]:
+        """Return the partitions with unread records that the commit interval does not explain."""
+        age_s, stills = self._history.timeline.age_s, self._history.standstills
+        limit_s = min(self._patience_s, self._allowance_s)
+        rows = ((index, entry) for index, entry in enumerate(self._rows) if entry[:2] in stills)
+        return {entry[:2] for index, entry in rows if age_s(index, entry.committed or 0) >= limit_s}
 
     def _kind_of_stall(self, standstill: Standstill) -> Progress:
         if self._keeps_rebalancing:
@@ -253,28 +303,33 @@ class GroupRules:
 
     @cached_property
     def _keeps_rebalancing(self) -> bool:
-        states = [sample.is_rebalancing for sample in self._history.samples if self._at_s - sample.at_s <= PATIENCE_S]
+        since_s = max(self._history.watched_since_s, self._at_s - PATIENCE_S)
+        states = [sample.is_rebalancing for sample in self._history.samples if sample.at_s >= since_s]
         return self._history.rebalances.is_endless or sum(states) > REBALANCING_SHARE * len(states)
 
     # -- a position that moves -----------------------------------------------------------------------------------------
 
-    def _moving(self, index: int, entry: PartitionLag, standstill: Standstill, pace: _Pace | None) -> LagVerdict:
+    def _moving(self, index: int, entry: PartitionLag, standstill: Standstill, pace: Pace | None) -> LagVerdict:
         if entry.committed is None:
             return self._before_first_commit(entry, standstill)
-        if entry.committed < (highest := self._history.rewinds.get(entry[:2], (0, 0.0))[0]):
-            return LagVerdict("rewinding", f"the committed offset went back from {highest} to {entry.committed}")
+        if (rewind := self._history.rewinds.get(entry[:2])) and entry.committed < rewind.highest:
+            reason = f"the committed offset went back from {rewind.highest} to {entry.committed}"
+            return LagVerdict("rewinding", reason, progress="repeating" if rewind.times >= _REPEATS else None)
         if self._history.rebalances.is_endless:
             reason = f"the group keeps rebalancing, with {counted(entry.lag or 0, 'record')} unread"
             return LagVerdict("behind", reason, progress="rebalancing")
+        still_s = standstill.still_s
+        is_overdue = still_s > self._allowance_s
+        keeps_up = not is_overdue and self._keeps_up(index, entry, standstill)
+        if (not keeps_up or (pace and pace.slow)) and (verdict := self._as_usual(index, entry, pace)):
+            return verdict
         aging = self._history.aging(entry[:2])
         if pace and pace.slow:
             return self._slow(pace)._replace(aging=aging)
-        if word := self._slow_before_gap.get(entry[:2]):
+        if word := self._paces.slow_before_gap.get(entry[:2]):
             reason = "the consumer was too slow before a gap in the samples, and its lag is still high"
             return LagVerdict(word, reason, never=True, aging=aging)
-        still_s, earlier_s = standstill.still_s, self._earlier_still_s(entry, standstill)
-        is_overdue = still_s > self._allowance_s
-        if not is_overdue and self._keeps_up(index, entry, standstill):
+        if keeps_up:
             return _KEEPS_UP
         unread = f"{counted(entry.lag or 0, 'record')} unread"
         if pace and pace.has_moved and not (is_overdue or standstill.is_from_start):
@@ -285,9 +340,34 @@ class GroupRules:
         reason = f"{unread}; a lag trend needs more than one sample"
         if pace:
             reason = f"{unread}; {duration_text(still_s * 1000)} without progress is too short to count as stalled"
-        is_late = is_overdue and (standstill.overtaken > 1 or still_s >= self._patience_s * 0.75)
-        progress: Progress | None = "overdue" if is_late or earlier_s >= self._patience_s else None
+        patience_s = self._patience_with(self._rhythm_s(entry))
+        is_late = is_overdue and (standstill.overtaken > 1 or still_s >= patience_s * 0.75)
+        is_late = is_late or self._earlier_still_s(entry, standstill) >= patience_s
+        progress: Progress | None = "overdue" if is_late else None
         return LagVerdict(None, reason, still_s=still_s, progress=progress, is_pending=True)
+
+    def _as_usual(self, index: int, entry: PartitionLag, pace: Pace | None) -> LagVerdict | None:
+        """Return the verdict on a lag that the group's habits explain. A growing lag must have a steady delay."""
+        leftover = self._history.leftover(entry)
+        age_s = self._history.timeline.age_s(index, (entry.committed or 0) + leftover)
+        if leftover and age_s <= self._allowance_s:
+            return _LEFTOVER
+        rhythm_s = self._rhythm_s(entry)
+        if rhythm_s > self._allowance_s and age_s <= rhythm_s + self._allowance_s:
+            return LagVerdict("ok", f"the consumer usually commits here after {_text(rhythm_s)}", progress="delayed")
+        if not self._is_delayed_as_usual(index, entry):
+            return None
+        delay = self._usual_delay(entry.topic)
+        if (pace and pace.slow == "behind") or (delay.is_steady and not (pace and pace.is_catching_up)):
+            return LagVerdict("ok", f"the consumer usually reads {_text(delay.seconds)} late", progress="delayed")
+        return None
+
+    def _is_delayed_as_usual(self, index: int, entry: PartitionLag) -> bool:
+        if not (usual_s := self._usual_delay(entry.topic).seconds) or self._limits.trend_s < TREND_S:
+            return False
+        offset = self._history.first_ends.get(entry[:2], entry.committed or 0)
+        age_s = min(self._history.timeline.age_s(index, offset), self._record_age_s(entry) or math.inf)
+        return age_s <= 1.1 * usual_s + self._allowance_s + SLACK_S
 
     def _before_first_commit(self, entry: PartitionLag, standstill: Standstill) -> LagVerdict:
         reason = f"the group has never committed, with at least {counted(self._unread(entry), 'record')} unread"
@@ -303,25 +383,10 @@ class GroupRules:
             return (is_new and self._is_written) or self._history.timeline.age_s(
                 index, entry.committed or 0
             ) <= self._allowance_s
-        interval_s = self._commits.interval_s if self._commits else None
+        interval_s = self._habits.logged_interval_s
         return interval_s is not None and age_s is not None and age_s <= 1.2 * min(interval_s, self._patience_s)
 
-    @cached_property
-    def _slow_before_gap(self) -> dict[TopicPartition, SlowWord]:
-        """Return the verdicts from before a gap in the samples, until there is a new trend or the lag has fallen."""
-        history = self._history
-        if not history.slow or self._at_s - history.gap_s > 2 * self._limits.trend_s:
-            return {}
-        lags = [entry.lag for entry in self._rows if entry[:2] in history.slow]
-        return history.slow if None in lags or sum(filter(None, lags)) >= _RECOVERED_SHARE * history.slow_lag else {}
-
-    def _keep_slow(self, paces: dict[int, _Pace]) -> None:
-        slow = {self._rows[index][:2]: pace.slow for index, pace in paces.items() if pace.slow}
-        if not self._slow_before_gap:
-            self._history.slow = slow
-            self._history.slow_lag = sum(self._rows[index].lag or 0 for index, pace in paces.items() if pace.slow)
-
-    def _slow(self, pace: _Pace) -> LagVerdict:
+    def _slow(self, pace: Pace) -> LagVerdict:
         lag = counted(pace.lag, "record")
         reason = f"the consumer reads less than is written, and its lag of {lag} grows"
         if pace.slow == "behind":
@@ -330,57 +395,7 @@ class GroupRules:
             return LagVerdict(pace.slow, reason + _STALL_TEXTS["rebalancing"], never=True, progress="rebalancing")
         return LagVerdict(pace.slow, reason, never=True)
 
-    def _paces(self) -> dict[int, _Pace]:
-        """Return the pace of each partition's consumer, for the partitions that the last two samples have measured."""
-        before, last = self._history.samples[-2:]
-        by_consumer: dict[str | None, list[int]] = {}
-        for index, entry in enumerate(self._rows):
-            if (
-                UNKNOWN < before.committed[index] <= last.committed[index]
-                and UNKNOWN < before.ends[index] <= last.ends[index]
-            ):
-                by_consumer.setdefault(consumer_of(entry), []).append(index)
-        paces: dict[int, _Pace] = {}
-        for indexes in by_consumer.values() if last.at_s > before.at_s else ():
-            paces.update(dict.fromkeys(indexes, self._pace(indexes)))
-        return paces
-
-    def _pace(self, indexes: Sequence[int]) -> _Pace:
-        """Return the pace of the consumer of these partitions. Commits come in steps, so their rate is taken from one
-        commit to another where the samples show two."""
-        points, samples = _points(self._history.samples, indexes), self._samples_by_time
-        moves = [later for earlier, later in pairwise(points) if later.committed > earlier.committed]
-        first, last = latest_until(points, self._at_s - max(_RATES_S, self._interval_s)), points[-1]
-        begin, end = first, last
-        if moves and self._at_s - moves[-1].at_s > self._allowance_s:
-            begin = moves[-1]
-        elif len(recent := [move for move in moves if move.at_s >= first.at_s - 2 * self._allowance_s]) > 1:
-            begin, end = latest_until(recent, recent[-1].at_s - _RATES_S), recent[-1]
-        reads_s = end.at_s - begin.at_s
-        if len(moves) == 1 and len(points) > 2 and self._commits and (logged_s := self._commits.interval_s):
-            reads_s = logged_s if reads_s < 2.5 * logged_s else reads_s  # a single commit holds the work of an interval
-        gain = (end.committed - begin.committed) / reads_s
-        gain -= (last.end - first.end) / (last.at_s - first.at_s)
-        was_slow = any(self._rows[index][:2] in self._history.slow for index in indexes)
-        of_run = [point for point in points if point.at_s >= self._history.started_s]
-        slow = slow_word(of_run, self._limits.trend_s, was_slow) if moves and self._has_backlog(indexes) else None
-        reads, writes = (samples[begin.at_s], samples[end.at_s]), (samples[first.at_s], samples[last.at_s])
-        return _Pace(
-            reads, reads_s, writes, sum(self._rows[index].lag or 0 for index in indexes), gain, bool(moves), slow
-        )
-
-    @cached_property
-    def _samples_by_time(self) -> dict[float, OffsetSample]:
-        return {sample.at_s: sample for sample in self._history.samples}
-
-    def _has_backlog(self, indexes: Sequence[int]) -> bool:
-        """Return whether a consumer lags for another reason than a partition that it leaves out."""
-        standstills = list(filter(None, (self._history.standstills.get(self._rows[index][:2]) for index in indexes)))
-        return bool(standstills) and not any(
-            standstill.overtaken and standstill.still_s > self._allowance_s for standstill in standstills
-        )
-
-    def _with_rates(self, verdict: LagVerdict, index: int, entry: PartitionLag, pace: _Pace) -> LagVerdict:
+    def _with_rates(self, verdict: LagVerdict, index: int, entry: PartitionLag, pace: Pace) -> LagVerdict:
         (begin, end), (first, last) = pace.reads, pace.writes
         is_read = verdict.word not in ("stalled", "stopped") and (self._group.members or self._is_self_assigned)
         committed = max(0, end.committed[index] - begin.committed[index]) if is_read else 0
@@ -424,7 +439,7 @@ def _stopped(unread: int, still_s: float, is_confirmed: bool) -> LagVerdict:
     return LagVerdict("stopped", reason, never=True, still_s=still_s, is_confirmed=is_confirmed)
 
 
-def _catching_up(index: int, pace: _Pace) -> LagVerdict:
+def _catching_up(index: int, pace: Pace) -> LagVerdict:
     catch_up_s = pace.lag / pace.gain
     if pace.reads[0].committed[index] == pace.reads[1].committed[index]:
         reason = "the partition waits while its consumer works off other backlogs"
@@ -433,17 +448,5 @@ def _catching_up(index: int, pace: _Pace) -> LagVerdict:
     return LagVerdict("ok", reason, catch_up_s=catch_up_s, progress="catching-up")
 
 
-def _points(samples: Sequence[OffsetSample], indexes: Sequence[int]) -> list[LagPoint]:
-    """Return the sums over these partitions, since an offset was last unknown or went back."""
-    points: list[LagPoint] = []
-    later = None
-    for sample in reversed(samples):
-        if later is None or sample.committed is not later.committed or sample.ends is not later.ends:
-            committed, ends = [sample.committed[index] for index in indexes], [sample.ends[index] for index in indexes]
-            sums = sum(committed), sum(ends)
-            went_back = points and (sums[0] > points[-1].committed or sums[1] > points[-1].end)
-            if went_back or UNKNOWN in committed or UNKNOWN in ends:
-                break
-        points.append(LagPoint(sample.at_s, *sums))
-        later = sample
-    return points[::-1]
+def _text(span_s: float) -> str:
+    return f"about {duration_text(round(span_s, -1) * 1000)}"

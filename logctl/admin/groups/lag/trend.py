@@ -20,6 +20,8 @@ _SAMPLES_KEPT: Final = 48
 _FEWEST_RECORDS: Final = 10
 """A queue of fewer records can form by chance."""
 _LEVEL: Final = 0.8
+_CHANCE: Final = 0.1
+"""The share of the new records by which a level lag can fall by chance."""
 
 SlowWord = Literal["falling-behind", "behind"]
 
@@ -71,7 +73,8 @@ def slow_word(points: Sequence[LagPoint], span_s: float, was_slow: bool) -> Slow
         return None
     lows = [point for _, point in pairs]
     last, steps = lows[-1], _steps(lows, span_s)
-    if steps and last.lag >= steps[0].lag and (was_slow or _is_written_steadily(points, span_s)):
+    chance = _CHANCE * (last.end - steps[0].end) if steps and was_slow else 0
+    if steps and last.lag >= steps[0].lag - chance and (was_slow or _is_written_steadily(points, span_s)):
         rises = was_slow or all(later.lag > earlier.lag for earlier, later in pairwise(steps))
         rises = rises and (was_slow or steps[-2].lag - steps[0].lag >= (last.lag - steps[0].lag) / 10)  # not one pause
         if rises and last.lag - steps[0].lag >= _FEWEST_RECORDS:

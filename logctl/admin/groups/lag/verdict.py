@@ -86,7 +86,9 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     has_estimate = not never and all(verdict.catch_up_s is not None for verdict in undecided)
     estimates = [verdict.catch_up_s for _, verdict in judged if verdict.catch_up_s is not None]
     if worst == "ok" and progress == "between-runs":
-        reason = "the group is declared to run at intervals, and has no members now"
+        reason = "the group runs at intervals, and has no members now"
+    elif worst == "ok" and progress == "delayed":
+        reason = worst_verdict.reason
     elif worst == "ok" and estimates:
         reason = f"the group is catching up, and needs about {duration_text(max(estimates) * 1000)}"
         progress = "catching-up"

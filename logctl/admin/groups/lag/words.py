@@ -18,7 +18,7 @@ Level = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
 
 Progress = Literal[
     "catching-up", "waiting", "between-runs", "lag-growing", "overdue", "never-committed", "stuck-partition",
-    "stuck-consumer", "restarting", "rebalancing",
+    "stuck-consumer", "restarting", "rebalancing", "delayed", "repeating",
 ]  # fmt: skip
 """What the consumer does, where that says more than the verdict."""
 

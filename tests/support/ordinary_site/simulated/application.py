@@ -8,8 +8,8 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from logctl.admin.groups.commit_times import LoggedCommit
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag, ShareState
+from logctl.admin.timeline.group_log import LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import CONSUMER, NOWHERE, SHARE, Group, Member
 from logctl.client.admin.share_windows import GivenUp
 
@@ -48,7 +48,8 @@ class Consumer:
 
 class Application:
     """Stories change the public attributes. `capacity`: the records a second that a consumer processes for each of its
-    partitions. Positions count records; an offset is `stride` times a position."""
+    partitions. Positions count records; an offset is `stride` times a position. `shares`: factors on the rate of single
+    partitions."""
 
     def __init__(self, chance):
         self.chance, self.now_s = chance, 0
@@ -59,13 +60,14 @@ class Application:
         self.rate = 2 * 25 ** chance.random() / len(self.arrivals)
         self.capacity = max(20, self.rate * chance.uniform(3, 30))
         self.committed = dict.fromkeys(range(len(self.arrivals)), 0)
-        self.consumers, self.commit_log, self.changed_ms = [], {}, None
+        self.consumers, self.commit_log, self.changes = [], {}, []
         self.kind, self.joins, self.stride, self.has_markers = CONSUMER, True, 1, False
         self.rebalancing_until_s, self.is_frozen, self.paused = 0, False, set()
         self.event_age_s, self.retention_s, self.deletes = 0, 7 * 86_400, False
         self.quota = self.stable = self.gave_up_s = None
         self.is_batch_job = self.is_disk_full = self.is_coordinator_down = self.begins_at_end = False
-        self.leaderless = set()
+        self.leaderless, self.shares = set(), {}
+        self.delay_s, self.commit_batch, self.commit_error = 0, 1, 0
 
     def write(self, count, age_s=0):
         for arrivals in self.arrivals:
@@ -79,7 +81,8 @@ class Application:
 
     def rebalance(self, span_s):
         self.rebalancing_until_s = self.now_s + span_s
-        self.changed_ms = wall_ms(self.now_s) if self.joins else None
+        if self.joins:
+            self.changes.append(MemberChange(wall_ms(self.now_s), frozenset(one.name for one in self.consumers)))
         for number, consumer in enumerate(self.consumers):
             owned = range(number, len(self.arrivals), len(self.consumers))
             consumer.positions = {n: self.committed.get(n, self._end(n) if self.begins_at_end else 0) for n in owned}
@@ -101,7 +104,7 @@ class Application:
         self.now_s += 1
         for number, arrivals in enumerate(self.arrivals):
             if not self.is_disk_full and number not in self.leaderless:
-                arrivals += [self.now_s] * int(self.rate + self.chance.random())
+                arrivals += [self.now_s] * int(self.rate * self.shares.get(number, 1) + self.chance.random())
         if not (self.is_frozen or self.is_disk_full) and self.now_s > self.rebalancing_until_s:
             for consumer in self.consumers:
                 self._consume(consumer)
@@ -136,8 +139,9 @@ class Application:
         if self.now_s < consumer.throttled_until_s:
             return False
         for number, position in consumer.positions.items():
-            if number not in self.paused and number not in self.leaderless and position < self._end(number):
-                consumer.fetched.append([number, min(self._end(number) - position, FETCH_BYTES // self.record_bytes)])
+            end = bisect_left(self.arrivals[number], self.now_s - self.delay_s) if self.delay_s else self._end(number)
+            if number not in self.paused and number not in self.leaderless and position < end:
+                consumer.fetched.append([number, min(end - position, FETCH_BYTES // self.record_bytes)])
         if self.quota:
             size_bytes = sum(count for _, count in consumer.fetched) * self.record_bytes
             consumer.throttled_until_s = self.now_s + size_bytes * len(self.consumers) / self.quota
@@ -145,7 +149,8 @@ class Application:
 
     def _commit(self, consumer):
         consumer.next_commit_s = self.now_s + self.interval_s
-        for number, position in consumer.positions.items() if not self.is_coordinator_down else ():
+        for number, read in consumer.positions.items() if not self.is_coordinator_down else ():
+            position = max(0, read - read % self.commit_batch + self.commit_error)
             initial = math.inf if self.begins_at_end else 0
             if self.habits.repeats_commits or position > self.committed.get(number, initial):
                 self.committed[number] = position
@@ -179,6 +184,6 @@ class Application:
         elif position is not None and self.has_markers:
             fields = {"read_all": True}
         if self.kind == SHARE:
-            fields["share"] = ShareState((member,) if member else ())
-            fields["given_up"] = self.gave_up_s and GivenUp(1, 0, (self.now_s - self.gave_up_s) * 1000)
+            given_up = self.gave_up_s and GivenUp(1, 0, (self.now_s - self.gave_up_s) * 1000)
+            fields["share"] = ShareState((member,) if member else (), given_up=given_up)
         return PartitionLag(TOPIC, number, position and position * stride, -1, "", *edges, member, **fields)

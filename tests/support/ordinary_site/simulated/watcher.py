@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+import math
 import random
-from bisect import bisect_left
+from bisect import bisect_right
 from typing import NamedTuple
 
 from support.fakes.cluster_views import SOUND
 from support.ordinary_site.simulated.application import GROUP, TOPIC, Application, wall_ms
 from support.ordinary_site.simulated.stories import FAULT
 
-from logctl.admin.groups.commit_times import summary_of
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
@@ -18,8 +18,8 @@ from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
 from logctl.admin.quotas.quotas import Quota, Subject
+from logctl.admin.timeline.group_log import GroupLog
 from logctl.client.admin.group_kinds import SHARE
-from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 
 
 class SimulatedProbes(NamedTuple):
@@ -29,17 +29,23 @@ class SimulatedProbes(NamedTuple):
     may_read_commits: bool
     broker_count: int = 1
 
-    def recent_commits(self, groups):
-        summary = summary_of(self.app.commit_log, self.app.changed_ms, wall_ms(0))
-        return {GROUP: summary} if self.may_read_commits else {}
+    def recent_logs(self, groups):
+        app = self.app
+        return (
+            {GROUP: GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))])} if self.may_read_commits else {}
+        )
 
-    def first_written(self, places, since_ms):
-        logs = {place: self.app.arrivals[place[1]] for place in places}
-        return {
-            place: OffsetAndTimestamp(offset, wall_ms(arrivals[offset]), 0)
-            for place, arrivals in logs.items()
-            if (offset := bisect_left(arrivals, since_ms, key=wall_ms)) < len(arrivals)
-        }
+    def earlier_ends(self, edges, times_ms):
+        app = self.app
+
+        def end_at(number, at_ms):
+            position = bisect_right(app.arrivals[number], at_ms + app.event_age_s * 1000, key=wall_ms)
+            return position * app.stride + app.has_markers
+
+        return {at: [min(end, end_at(at[1], at_ms)) for at_ms in times_ms] for at, (_, end) in edges.items()}
+
+    def allowed_delays(self):
+        return {}
 
     def consumer_quotas(self):
         return [Quota(Subject((("client-id", None),)), {"consumer_byte_rate": self.app.quota})] * bool(self.app.quota)
@@ -92,19 +98,31 @@ class Watcher:
         self._events, self._event_s, self._sample_s = play(self.app), 0, chance.randint(1, 200)
 
     def statements(self, until_s):
-        app = self.app
-        while app.now_s < until_s:
-            while self._event_s <= app.now_s:
-                if (event := next(self._events, until_s)) == FAULT:
-                    self.fault_s = app.now_s
+        while self.app.now_s < until_s:
+            self.play(1)
+            if self.app.now_s >= self._sample_s:
+                self._sample_s += self.every_s * self.app.chance.uniform(0.9, 1.1)
+                yield from self._sampled(self.monitor, self.probes)
+
+    def play(self, span_s):
+        for _ in range(span_s):
+            while self._event_s <= self.app.now_s:
+                if (event := next(self._events, math.inf)) == FAULT:
+                    self.fault_s = self.app.now_s
                 else:
                     self._event_s += event
-            app.tick()
-            if app.now_s >= self._sample_s:
-                self._sample_s += self.every_s * app.chance.uniform(0.9, 1.1)
-                lags = [] if app.is_coordinator_down else [app.sample()]
-                self.monitor.add(lags, app.now_s, wall_ms(app.now_s))
-                self.monitor.probe(lags, self.probes)
-                retention = {TOPIC: RetentionRules(retention_ms=app.retention_s * 1000)}
-                for lag in lags:
-                    yield statement_of(self.monitor, lag, wall_ms(app.now_s), retention, app.is_batch_job)
+            self.app.tick()
+
+    def single_run(self):
+        """Return what a command says that starts now and takes one sample; None if the group cannot be read."""
+        monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
+        return next(self._sampled(monitor, SimulatedProbes(self.app, True)), None)
+
+    def _sampled(self, monitor, probes):
+        app = self.app
+        lags = [] if app.is_coordinator_down else [app.sample()]
+        monitor.add(lags, app.now_s, wall_ms(app.now_s))
+        monitor.probe(lags, probes)
+        retention = {TOPIC: RetentionRules(retention_ms=app.retention_s * 1000)}
+        for lag in lags:
+            yield statement_of(monitor, lag, wall_ms(app.now_s), retention, app.is_batch_job)

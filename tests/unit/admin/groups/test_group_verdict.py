@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from unit.admin.groups.test_lag_model import READER, look
 
-from logctl.admin.groups.commit_times import RecentCommits
+from logctl.admin.groups.lag.commit_pattern import CommitPattern
 from logctl.admin.groups.lag.measure import PartitionLag
 from logctl.admin.groups.lag.model import LagModel
 from logctl.admin.groups.lag.rules import LagLimits
@@ -42,7 +42,7 @@ def verdicts(looks: list[LagSample], known: LagFacts, patience_s: float | None =
         entry = PartitionLag("t", 0, committed, -1, "", known.start, end, end and end + held_back, member)
         lag = look(entry._replace(read_all=known.read_all, waits_for=transaction), members=(READER,) * known.read)
         model.add(at_s, [lag])
-        model.histories["g"].commits = RecentCommits(0, True, known.commit_interval_s, False, 0, {})
+        model.histories["g"].habits.pattern = CommitPattern(1, known.commit_interval_s, False)
         yield model.judge(lag).partitions[0]
 
 

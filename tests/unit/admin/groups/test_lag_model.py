@@ -6,14 +6,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.groups.commit_times import LoggedCommit, summary_of
 from logctl.admin.groups.lag import reading
+from logctl.admin.groups.lag.commit_pattern import pattern_of
 from logctl.admin.groups.lag.listing import catch_up_text
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import LagModel
 from logctl.admin.groups.lag.reading import with_losses_checked
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.stored_offsets import StoredOffset
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
@@ -193,9 +194,10 @@ def test_very_rapid_looks_span_the_default_patience() -> None:
 
 def test_the_commit_interval_is_that_of_a_partition_not_of_the_whole_group() -> None:
     commits = {("t", n): [LoggedCommit(10_000 * n + 60_000 * turn, turn) for turn in (1, 2, 3)] for n in range(6)}
-    assert summary_of(commits, None, 0)[2:4] == (60.0, True)
-    assert not summary_of(commits, 200_000, 0).is_self_assigned, "the members have left since"
-    assert summary_of({("t", 0): commits["t", 0][:2]}, None, 0)[2:4] == (None, False)
+    assert pattern_of(GroupLog(commits, [], []))[1:] == (60.0, True)
+    left = MemberChange(200_000, frozenset())
+    assert not pattern_of(GroupLog(commits, [left], [])).is_self_assigned, "the members have left since"
+    assert pattern_of(GroupLog({("t", 0): commits["t", 0][:2]}, [], []))[1:] == (None, False)
 
 
 def test_a_partition_waits_while_its_member_works_off_another_backlog_but_not_for_another_member() -> None:
@@ -244,7 +246,7 @@ def test_a_commit_that_fails_once_and_then_comes_late_is_no_stall():
 
 def test_the_pause_before_a_consumer_started_is_not_its_commit_interval():
     commits = [LoggedCommit(at_s * 1000, at_s) for at_s in (0, 100, 105)]
-    assert summary_of({("t", 0): commits}, None, 0).interval_s == 5
+    assert pattern_of(GroupLog({("t", 0): commits}, [], [])).interval_s == 5
 
 
 @pytest.mark.parametrize(("later", "lost"), [(5, 3), (12, 0)])
@@ -291,3 +293,30 @@ def test_records_that_a_running_streams_application_purges_are_not_lost(topic, m
     entry = row(0, 5, 20)._replace(topic=topic, start=9)
     [lag] = with_losses_checked(None, [look(entry, members=members)], None)
     assert lag.partitions[0].lost == lost
+
+
+@pytest.mark.parametrize(
+    ("members", "rate", "age_s", "state"),
+    [
+        ((READER,), 0, 899, ("ok", "delayed")),
+        ((READER,), 0, 901, ("stalled", "stuck-consumer")),
+        ((), 0, 899, ("ok", "delayed")),
+        ((), 0, 901, ("stopped", "lag-growing")),
+        ((READER,), 5, 899, ("ok", "delayed")),
+        ((READER,), 9, 901, ("behind", "overdue")),
+    ],
+)
+def test_a_declared_delay_decides_by_the_oldest_unread_record(members, rate, age_s, state):
+    model = LagModel()
+    model.allowed_delays = {"g": 900}
+    for at_s in range(0, 200, 10):
+        entry = row(0, rate * at_s, 5000 + 5 * at_s, *members or [None])._replace(oldest_ms=0)
+        model.add(at_s, [lag := look(entry, members=members)], age_s * 1000)
+    verdict = model.judge(lag).verdict
+    assert (verdict.word, verdict.progress) == state
+
+
+@pytest.mark.parametrize(("rewinds", "progress"), [(2, None), (3, "repeating")])
+def test_a_position_that_keeps_going_back_is_repeating(rewinds, progress):
+    verdict = judged_after(*(look(row(0, offset, 900)) for offset in [50, 0] * rewinds))
+    assert (verdict.word, verdict.progress) == ("rewinding", progress)

@@ -1,5 +1,6 @@
 """Which offsets, groups and members a change takes, what it refuses, and what its undo restores."""
 
+from collections import Counter
 from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -28,6 +29,7 @@ from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOff
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo
 from logctl.admin.groups.reset_request import ResetRequest
 from logctl.admin.groups.stored_offsets import StoredOffset
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
 from logctl.client.admin.group_kinds import Group, Member
 from logctl.client.admin.groups import GroupOverview
 from logctl.client.positions import Range
@@ -366,17 +368,11 @@ def test_waiting_succeeds_only_if_every_group_is_seen_empty(monkeypatch, failure
 
 def test_a_client_counts_as_committing_for_longer_than_its_interval(monkeypatch):
     cases = {"recent": (89, 5, True), "silent": (90, 5, True), "slow": (149, 60, True), "member": (1, 5, False)}
-    commits = {
-        name: Mock(silent_since_ms=-1000 * age_s, interval_s=interval_s, is_self_assigned=is_own)
-        for name, (age_s, interval_s, is_own) in cases.items()
-    }
-    fix_results(
-        monkeypatch,
-        self_assigned,
-        ClusterProbes=Mock(recent_commits=lambda _: commits),
-        _without_own_resets={},
-        now_ms=0,
-    )
+    logs = {}
+    for name, (age_s, interval_s, is_own) in cases.items():
+        commits = [LoggedCommit(1000 * (900 - age_s - turn * interval_s), 5) for turn in (2, 1, 0)]
+        logs[name] = GroupLog({T0: commits}, [] if is_own else [MemberChange(900_000, frozenset())], [])
+    fix_results(monkeypatch, self_assigned, recent_logs=logs, _journalled_resets=Counter(), now_ms=900_000)
     assert list(self_assigned.still_committing(offline_session(), cases)) == ["recent", "slow"]
 
 
@@ -395,7 +391,7 @@ def test_a_preview_counts_only_stored_records_and_warns_of_a_committing_client(m
         consequences,
         observe_groups=ObservedStates({"g": group(5, 30)}, {}),
         _logs=(dict.fromkeys((T0, T1), consequences._Log(10, 50)), silent),
-        still_committing={"g": Mock(silent_since_ms=0, interval_s=5)},
+        still_committing={"g": Mock(active_ms=0, interval_s=5)},
     )
     monkeypatch.setattr(
         consequences, "records_between", lambda _, spans, __: sum(max(0, end - start) for _, start, end in spans)

@@ -55,9 +55,7 @@ def lag_of(recording, at_s):
 
 def statements(story, every_s):
     recording = list(record.samples(story))
-    app = SimpleNamespace(
-        is_batch_job=story == "batch-job", commit_log={}, changed_ms=None, quota=None, is_disk_full=False
-    )
+    app = SimpleNamespace(is_batch_job=story == "batch-job", quota=None, is_disk_full=False)
     monitor = LagMonitor(GroupSelection(), clock=lambda: at_s)
     for at_s in range(int(recording[0]["t"]) + 1, record.DURATION_S, every_s):
         monitor.add([lag := lag_of(recording, at_s)], at_s, wall_ms(at_s))

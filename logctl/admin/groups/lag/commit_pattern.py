@@ -1,0 +1,37 @@
+"""When and how often a group commits, from its records in the offsets topic."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from statistics import median_low
+from typing import Final, NamedTuple
+
+from logctl.admin.timeline.group_log import GroupLog
+
+_COMMITS_KEPT: Final = 9
+_COMMITS_NEEDED: Final = 3
+
+
+class CommitPattern(NamedTuple):
+    active_ms: int
+    """The time of the group's last commit or change of members; 0 if the log has no such record."""
+    interval_s: float | None
+    is_self_assigned: bool
+    """The group has kept committing since its members last changed."""
+
+
+def pattern_of(log: GroupLog) -> CommitPattern:
+    """Sum up the newest part of a log that has no gap. The interval is that of the busiest partition: members commit
+    at different moments, and some clients commit only the offsets that have changed."""
+    from_ms = log.spans[-1][0] if log.spans else 0
+    active_ms = changed_ms = log.changes[-1].at_ms if log.changes else 0
+    intervals_ms, is_self_assigned = [], False
+    for logged in filter(None, log.commits.values()):
+        active_ms = max(active_ms, logged[-1].at_ms)
+        recent = [commit for commit in logged[-_COMMITS_KEPT:] if commit.at_ms >= from_ms]
+        if len(recent) >= _COMMITS_NEEDED:
+            intervals_ms.append(max(0, median_low(later.at_ms - earlier.at_ms for earlier, later in pairwise(recent))))
+            latest = recent[-_COMMITS_NEEDED:]
+            is_forward = all(earlier.offset <= later.offset for earlier, later in pairwise(latest))
+            is_self_assigned |= is_forward and latest[0].at_ms > changed_ms
+    return CommitPattern(active_ms, min(intervals_ms) / 1000 if intervals_ms else None, is_self_assigned)
