@@ -239,11 +239,11 @@ class GroupLagFacts(TypedDict):
     group: str
     records: Annotated[int | None, "total lag of the group; null if unknown, or if new records await a first commit"]
     records_at_least: Annotated[int, "the sum of the known lags"]
-    time_ms: Annotated[int | None, "age of the oldest unread record; null if it was not fetched, or `records` is null"]
+    time_ms: Annotated[int | None, "age of the oldest unread record; null if it is unknown, or `records` is null"]
     unknown: Annotated[int, "number of partitions whose lag is unknown and left out of the total lag"]
     members: int
     topics: Annotated[list[str], "the topics in which the group has an offset or an assignment"]
-    verdict: Annotated[str | None, "as in `group lag`, from a single sample, so never stalled; null: unknown"]
+    verdict: Annotated[str | None, "as in `group lag`, from a single sample; null: unknown"]
     progress: Annotated[str | None, "as in `group lag`, such as never-committed or between-runs"]
 
 

@@ -6,22 +6,26 @@ tables. In a loop the current entry has a name of its own: `broker`, `topic`, `p
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypedDict, get_type_hints
 
 from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsFact, SnapshotFact, reads
 from logctl.admin.catalogue.topic import TopicFacts
+from logctl.admin.expressions.expressions import expressions_in
+from logctl.admin.expressions.relevance import relevant_keys
 from logctl.admin.health.checks import CHECKS, parts_of
 from logctl.admin.nodes.cluster_view import look
 from logctl.admin.playbooks.model import MACHINE
 from logctl.client.admin.configs import Entity, describe_each
-from logctl.common.errors import DeadlineExceeded, Unreachable
+from logctl.common.errors import DeadlineExceeded, NotFound, Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.inventory import RemoteHost
     from logctl.admin.contexts.session import Session
     from logctl.admin.playbooks.projection import Projection
 
+LAGS: Final = "lags"
 _DEFINED: Final = {fact.name: (read, fact) for read in reads() for fact in read.facts}
 
 
@@ -106,6 +110,30 @@ def observed(session: Session, names: Iterable[str], projection: Projection | No
     found = _from_snapshot(session, [fact for _, fact in wanted if isinstance(fact, SnapshotFact)], projection)
     found |= {fact.name: _from_item(session, read, fact) for read, fact in wanted if isinstance(fact, ItemFact)}
     return found | {fact.name: _from_rows(session, read, fact) for read, fact in wanted if isinstance(fact, RowsFact)}
+
+
+def observed_lags(session: Session, value: Any, scopes: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the entries of `lags` that can affect a value of a step, with exact ages where those may be needed.
+    `scopes`: the variables with which the value will be evaluated."""
+    read, fact = _DEFINED[LAGS]
+    assert isinstance(fact, RowsFact)
+
+    def group_names() -> list[str]:
+        return [group["name"] for group in observed(session, ["groups"])["groups"]]
+
+    expressions = list(expressions_in(value))
+    groups = relevant_keys(expressions, LAGS, "group", scopes, group_names)
+    if groups == []:
+        return []
+    arguments = {"groups": tuple(groups or ())}
+    try:
+        if groups or any("time_ms" in part.text for part in expressions):
+            with suppress(Unreachable, DeadlineExceeded):  # exact ages need the right to read the topics
+                exact = fact._replace(arguments={**arguments, "time": True})
+                return _from_rows(session.until(session.deadline.at_most(session.deadline.left_s * 2 / 3)), read, exact)
+        return _from_rows(session, read, fact._replace(arguments=arguments))
+    except NotFound:  # the groups were deleted after they were listed
+        return []
 
 
 def with_configs(

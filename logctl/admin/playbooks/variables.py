@@ -15,7 +15,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.expressions.expressions import Expression, check_types, expressions_in, filled, names_in, shown
 from logctl.admin.expressions.secret_values import SECRET_PLACES, evaluate, secrets_in
 from logctl.admin.expressions.shapes import Shape, shape_of_entries, shape_of_hint, shape_of_value
-from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed, with_configs
+from logctl.admin.playbooks.facts import FACTS, LAGS, ORDERS, machines_of, observed, observed_lags, with_configs
 from logctl.admin.playbooks.field_paths import FACT_TYPES
 from logctl.admin.playbooks.model import ITEM, MACHINE, ROWS, ChangeStep, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
@@ -133,7 +133,8 @@ class PlaybookVariables:
             if loop.noun == "topic" and _names_configs(loop):
                 found = with_configs(session, found, self._projection)
         if (where := loop.where) is not None:
-            outer = self.inside(loop.variable, None, shape_of_entries(found))._read(where, session)
+            items = [{loop.variable: item} for item in found]
+            outer = self.inside(loop.variable, None, shape_of_entries(found))._read(where, session, items=items)
             holds = partial(known_truth, where)
             found = [one for one in found if evaluate(holds, where.names, {**outer, loop.variable: one})]
         return found if loop.noun == ITEM else sorted(found, key=ORDERS[loop.noun][loop.order])
@@ -143,8 +144,11 @@ class PlaybookVariables:
             return self._shapes[name]
         return shape_of_value(self.values[name]) if name in self.values else shape_of_hint(FACT_TYPES.get(name))
 
-    def _read(self, value: Any, session: Session, *, needs_configs: bool = False) -> dict[str, Any]:
-        """Return the variables, with the present facts that a value of a step reads."""
+    def _read(
+        self, value: Any, session: Session, *, needs_configs: bool = False, items: Sequence[Mapping[str, Any]] = ({},)
+    ) -> dict[str, Any]:
+        """Return the variables, with the present facts that a value of a step reads. `items`: the loop variable of
+        each evaluation that will use these facts."""
         names = names_in(value)
         if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
             hint = "start a new run with `logctl playbook run`"
@@ -155,7 +159,10 @@ class PlaybookVariables:
             )
         check_types(value, {name: self._shape(name) for name in names})
         facts = [name for name in names if name in FACTS and name not in self.values]
-        seen = observed(session, facts, self._projection) if facts else {}
+        seen = observed(session, (name for name in facts if name != LAGS), self._projection)
+        if LAGS in facts:
+            public = {name: self.values[name] for name in self.values.keys() - self._secret_names(value)}
+            seen[LAGS] = observed_lags(session, value, [{**public, **item} for item in items])
         if "topics" in seen and (needs_configs or _names_configs(value)):
             seen["topics"] = with_configs(session, seen["topics"], self._projection)
         return {**self.values, **seen}
