@@ -16,6 +16,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import chosen_target
 from logctl.admin.runner import Origin, journalled_target, plan_resume, plan_undo
 from logctl.api.audit import Audit, history_for
+from logctl.api.delays import GroupDelays
 from logctl.api.messages import hints_in_tracebacks
 from logctl.api.nouns import Nouns
 from logctl.api.plans import Plan
@@ -37,6 +38,7 @@ class Connection(Nouns):
         super().__init__(sessions)
         self._sessions = sessions
         self.audit = Audit(sessions)
+        self.group_delay = GroupDelays(sessions)
         self.playbook = Playbooks(sessions)
 
     def __enter__(self) -> Self:

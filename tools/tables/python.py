@@ -66,6 +66,7 @@ def methods() -> str:
             if hasattr(entry, "listing"):
                 keys = ", ".join(f"`{key}`" for key in entry.listing.item.__annotations__)
                 lines[python_name(entry.verb)] += f" [Keys](../schemas/{entry.name.replace(' ', '-')}.json): {keys}."
-        page = f"[`logctl {' '.join(nested([noun]))}`](cli/{noun}.md) explains the arguments."
+        words = noun.split("_")
+        page = f"[`logctl {' '.join(nested(words))}`](cli/{words[0]}.md) explains the arguments."
         blocks += [f"### kafka.{noun}", page, "\n".join(lines.values())]
     return "\n\n".join(blocks) + "\n"
