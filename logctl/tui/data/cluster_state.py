@@ -54,6 +54,15 @@ def current_incidents(store: ReadingStore) -> list[Item]:
     return [row for row in shown_incidents(store) if state_of(row) != RESOLVED and not is_muted(row)]
 
 
+def has_unchecked(store: ReadingStore) -> bool:
+    """Return whether the last round left data unread, or could not check an incident."""
+    from logctl.admin.health.causes.model import is_unchecked
+
+    return any(map(is_unchecked, shown_causes(store))) or any(
+        row.get("is_unchecked") for row in current_incidents(store)
+    )
+
+
 def muted_incidents(store: ReadingStore) -> list[Item]:
     return [row for row in shown_incidents(store) if state_of(row) == ACTIVE and is_muted(row)]
 

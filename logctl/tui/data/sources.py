@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from logctl.client.connection.link import Address
 
 Kept = TypeVar("Kept")
+_MANY_PARTITIONS: Final = 1000
+_LARGE_TIMEOUT_FACTOR: Final = 3
 _CHANGES_KEPT: Final = 200
 _PARTITIONS_KEPT: Final = 12
 _PARTITION_FIELDS: Final = (
@@ -110,12 +112,21 @@ def _diagnose_silence(session: Session, error: LogctlError) -> Item:
     return cause
 
 
+def _with_time_for_groups(session: Session) -> Session:
+    """Return the session with the time to read all groups, unless the cluster is known to be small."""
+    seen = _last_seen.get(_way_to(session))
+    if seen and sum(len(topic.partitions) for topic in seen[0].topics.values()) < _MANY_PARTITIONS:
+        return session
+    return session.until(session.deadline.at_least(_LARGE_TIMEOUT_FACTOR * session.timeout_s))
+
+
 def _health(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.health.causes.incident_log import IncidentLog
     from logctl.admin.nodes.cluster_view import faulty_topics, partition_counts
     from logctl.admin.topics.service_topics import is_service_state
 
-    report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)
+    report = kept(session, HEALTH.name, lambda: poller("cluster health"))(_with_time_for_groups(session))
+    session.deadline.renew()
     view, incidents = report.observed.view, kept(session, "incidents", IncidentLog)
     _last_seen[_way_to(session)] = view, incidents
     [health] = report.items
@@ -181,7 +192,7 @@ def kept(session: Session, name: str, make: Callable[[], Kept]) -> Kept:
 
 
 def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
-    view = kept(session, LAG.name, lambda: poller("group lag"))(session)
+    view = kept(session, LAG.name, lambda: poller("group lag"))(_with_time_for_groups(session))
     groups = [{**group, "partitions": _worst_partitions(group["partitions"])} for group in view.items]
     return ReadItems(sorted(groups, key=lambda group: group["name"]), reasons(view.errors))
 

@@ -8,8 +8,8 @@ from functools import partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.groups.lag.alerts import urgency
 from logctl.admin.groups.lag.listing import TIME_LAG_COLUMN
-from logctl.admin.groups.lag.verdict import SEVERITY
 from logctl.admin.listings.columns import Column, count, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text, rate_text, size_text
 from logctl.admin.topics.listing import SIZED
@@ -23,6 +23,7 @@ from logctl.tui.data.cluster_state import (
     INFO,
     RECOVERING,
     current_incidents,
+    has_unchecked,
     muted_incidents,
     plain_cause,
     shown_causes,
@@ -212,6 +213,8 @@ class Overview(ResourceView):
         rows, muted = self.items(), len(muted_incidents(self.store))
         if problems := sum(map(self.faulty, rows)):
             title = counted(problems, "problem")
+        elif has_unchecked(self.store):
+            title = "Unchecked"
         elif any(state_of(row) == RECOVERING for row in rows):
             title = "Recovering"
         elif any(cause["kind"] == "not-permitted" for cause in shown_causes(self.store)):
@@ -327,10 +330,10 @@ class Overview(ResourceView):
         return [{**change, "panel": "change"} for change in self.store.items(CHANGES.name)[:_ROWS_MAX]]
 
 
-def _urgency(group: Item) -> tuple[int, int]:
+def _urgency(group: Item) -> tuple[float, int]:
     """A bad verdict first, then the largest lag; an unknown lag comes last."""
     lag = group["total_lag"]
-    return 0 if group["verdict"] is None else SEVERITY[group["verdict"]], -1 if lag is None else lag
+    return 0 if group["verdict"] is None else urgency(group), -1 if lag is None else lag
 
 
 def _change_columns(width: int) -> Sequence[TableColumn]:

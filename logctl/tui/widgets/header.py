@@ -17,6 +17,7 @@ from logctl.tui.data.cluster_state import (
     RECOVERING,
     REFUSED_LOGIN,
     current_incidents,
+    has_unchecked,
     is_muted,
     muted_incidents,
     shown_causes,
@@ -86,11 +87,14 @@ def _band(store: ReadingStore, waiting_text: str) -> Span:
         return waiting_text, MUTED
     if not causes and store.is_overdue(HEALTH, _LATE_INTERVALS):
         return "WAITING for brokers", f"{WARNING} {STRONG} {REVERSED}"
-    if not causes and any(state_of(incident) == RECOVERING for incident in current_incidents(store)):
+    is_unchecked = has_unchecked(store)
+    if not (causes or is_unchecked) and any(state_of(incident) == RECOVERING for incident in current_incidents(store)):
         return "RECOVERING", f"{ACCENT} {STRONG} {REVERSED}"
     if not causes and verdict == "healthy":
-        return "HEALTHY", f"{GOOD} {STRONG} {REVERSED}"
+        word, role = ("UNCHECKED", WARNING) if is_unchecked else ("HEALTHY", GOOD)
+        return word, f"{role} {STRONG} {REVERSED}"
     word = "ATTENTION" if verdict == "healthy" else verdict.upper()
+    word += " (unchecked)" if causes and causes[0].get("unchecked_since_ms") else ""
     title = f"  {_BRACKETS.sub('', causes[0]['title'])}" if causes else "  (muted)" if muted_incidents(store) else ""
     return word + title, f"{ALERT if verdict == CRITICAL else WARNING} {STRONG} {REVERSED}"
 

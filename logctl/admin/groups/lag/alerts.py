@@ -91,11 +91,21 @@ def alerts(lag: str | None, time_lag: str | None, fail_on: FailOn | None) -> Ale
     return Alerts(_limit("--lag", lag, _count), _limit("--time-lag", time_lag, _milliseconds), fail_on)
 
 
-def worst_first(group: Mapping[str, Any]) -> tuple[int, float]:
-    """Return a sort key: the worst verdict first, and the largest lag first among equals."""
-    from logctl.admin.groups.lag.verdict import SEVERITY
+def worst_first(group: Mapping[str, Any]) -> tuple[float, float]:
+    """Return a sort key: the most urgent verdict first, and the largest lag first among equals."""
+    return -urgency(group), -(group["total_lag"] or 0)
 
-    return -SEVERITY[group["diagnosis"]], -(group["total_lag"] or 0)
+
+def urgency(group: Mapping[str, Any]) -> float:
+    """Return the rank of a listed group's verdict. A stopped group without members may be retired, so it follows the
+    stalled groups, and follows all other faults unless its lag grows or it is overdue."""
+    from logctl.admin.groups.lag.verdict import SEVERITY
+    from logctl.admin.groups.lag.words import word_of
+
+    if word_of(group) != "stopped" or group["member_count"]:
+        return SEVERITY[word_of(group)]
+    is_missed = group["produce_rate"] or group.get("progress") in ("lag-growing", "overdue")
+    return SEVERITY["stalled" if is_missed else "warning"] - 0.5
 
 
 def _meets(limit: Callable[[float], bool] | None, value: float | None, is_minimum: bool) -> bool | None:

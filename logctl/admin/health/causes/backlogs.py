@@ -33,6 +33,7 @@ class GroupReadings(NamedTuple):
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
     share_groups: Sequence[GroupLag] = ()
+    checked_groups: frozenset[str] = frozenset()
 
 
 class UnassignedGroups:
@@ -80,6 +81,7 @@ class BacklogReader:
                 for name, topic in dead_letter_topics(cluster, shares, deadline).items()
             },
             list(shares.values()),
+            frozenset(lag.group.name for lag in groups if all(row.end is not None for row in lag.partitions)),
         )
 
     def retention(self, cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RetentionRules]:
@@ -108,15 +110,22 @@ def backlogs_of(groups: Iterable[JudgedGroup]) -> list[Backlog]:
             behind,
             quota,
             tuple(entry for entry in lag.partitions if entry.is_unmeasured),
+            _is_committing(lag, verdicts),
         )
         for lag, _, verdicts, quota in groups
         if (behind := tuple(pair for pair in zip(lag.partitions, verdicts, strict=True) if _is_behind(*pair)))
     ]
 
 
+def _is_committing(lag: GroupLag, verdicts: Sequence[LagVerdict]) -> bool:
+    """Return whether the group has advanced, and is stopped in no partition in which it has an offset."""
+    started = [verdict for entry, verdict in zip(lag.partitions, verdicts, strict=True) if entry.committed is not None]
+    return any(verdict.commit_rate for verdict in started) and all(verdict.word != "stopped" for verdict in started)
+
+
 def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
     if verdict.word == "ok":
-        return verdict.progress == "between-runs" or verdict.aging > 0
+        return verdict.progress in ("between-runs", "delayed") or verdict.aging > 0
     if entry.may_be_markers:
         return False
     return (

@@ -15,6 +15,7 @@ from logctl.admin.health.causes.mutes import with_mutes
 from logctl.admin.health.causes.producer_quota import quota_causes, without_quota_removal
 from logctl.admin.health.causes.services import service_causes
 from logctl.admin.health.causes.transactions import transaction_causes
+from logctl.admin.health.causes.unchecked import with_unchecked
 from logctl.admin.nodes.refused_advice import names_refused, usable_hint
 
 
@@ -30,7 +31,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *election_causes(evidence, unexplained),
         *disk_causes(evidence, unexplained),
         *transaction_causes(evidence, unexplained),
-        *group_causes(evidence),
+        *with_unchecked(group_causes(evidence), evidence),
         *findings.compaction_causes(evidence, unexplained),
         *findings.certificate_causes(evidence, unexplained),
         *findings.throttle_causes(evidence, unexplained),

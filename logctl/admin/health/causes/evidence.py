@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.unread_count import count_unread
-from logctl.admin.health.causes.model import LEVELS, Level
+from logctl.admin.health.causes.model import LEVELS, Cause, Level
 from logctl.admin.health.findings import HealthFinding, HealthThresholds
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.nodes.cluster_view import ClusterView
@@ -23,6 +23,9 @@ if TYPE_CHECKING:
     from logctl.common.errors import LogctlError
     from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
+
+GROUPS: Final = "consumer groups"
+"""A key of `Evidence.unread`."""
 
 
 class LocalRetention(NamedTuple):
@@ -76,6 +79,8 @@ class Backlog(NamedTuple):
     quota: str | None = None
     unmeasured: tuple[PartitionLag, ...] = ()
     """All partitions of the group that may hold records, and whose lag is unknown."""
+    is_committing: bool = False
+    """The group is reading some partition."""
 
     def unread(self, judged: Sequence[tuple[PartitionLag, LagVerdict]]) -> UnreadCount:
         """Count the unread records of these partitions, and of the group's unmeasured partitions."""
@@ -131,6 +136,9 @@ class Evidence(NamedTuple):
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
     share_groups: Sequence[GroupLag] = ()
+    checked_groups: frozenset[str] = frozenset()
+    """The groups whose offsets, ends and retention were all read."""
+    previous_causes: Sequence[Cause] = ()
 
 
 class Unexplained:

@@ -20,6 +20,7 @@ from logctl.admin.health.causes.hooks import GroupAdvice
 from logctl.admin.health.causes.merging import with_groups_merged
 from logctl.admin.health.causes.model import Cause, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.health.causes.settings import duration_setting
+from logctl.admin.listings import shell_words
 from logctl.admin.listings.units import duration_text, rate_count_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
@@ -40,16 +41,20 @@ _STALL_TITLES: Final[Mapping[str | None, str]] = {
 
 
 def group_causes(evidence: Evidence) -> Iterator[Cause]:
-    """Yield the causes of groups. Only notes are merged, so that each warning can be found and muted."""
+    """Yield the causes of groups, the largest backlog first. Only notes are merged, so that each warning can be
+    found and muted."""
     by_kind: dict[str, list[Cause]] = {}
     for found in (*setup_causes(evidence), *_given_up(evidence)):
         by_kind.setdefault(found["kind"], []).append(found)
-    for whole in evidence.backlogs:
+    for whole in sorted(evidence.backlogs, key=_affected_records, reverse=True):
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
         standing = _full_window(evidence, backlog) or _throttled(backlog) or _stalled(evidence, backlog)
+        standing = standing or _unowned(evidence, backlog)
         if not (standing or losing):
-            standing = _stopped(evidence, backlog) or _slow(backlog) or _suspected(evidence, backlog)
+            standing = (
+                _stopped(evidence, backlog) or _overdue(backlog) or _slow(backlog) or _suspected(evidence, backlog)
+            )
         for found in filter(None, (standing, losing, _redelivering(backlog), _unsubscribed(whole))):
             for advice in hooks(lambda plugin: plugin.group_advice, GroupAdvice):
                 advice.amend(found, backlog.group)
@@ -64,21 +69,37 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         yield from with_groups_merged(notes)
 
 
+def _affected_records(backlog: Backlog) -> int:
+    """Count the unread records of the partitions with a fault, or else of all."""
+    faulty = [judged for judged in backlog.partitions if judged[1].word not in ("ok", None)]
+    return sum(
+        (entry.end or 0) - (entry.start or 0) if entry.lag is None else entry.lag
+        for entry, _ in faulty or backlog.partitions
+    )
+
+
+def _delay_advice(backlog: Backlog) -> str:
+    command = shell_words.join(["logctl", "group", "delay", "set", *positional(backlog.group), "DURATION"])
+    return f"declare its allowed delay with `{command}`"
+
+
 # -- a committed offset that does not move -----------------------------------------------------------------------------
 
 
 def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     """Return the cause for stalled partitions. A skip is offered only where the record is the likely fault."""
-    stuck = [judged for judged in backlog.partitions if judged[1].word == "stalled"]
+    stuck = [judged for judged in backlog.partitions if judged[1].word == "stalled" and not _is_left_out(judged)]
     if not stuck:
         return None
     entry, verdict = _oldest(stuck)
     hint = STALL_ADVICE.get(verdict.progress, "check the consumer's log for an error at the committed offset")
     if verdict.progress == "stuck-consumer":
         hint += "; the consumer commits in none of its partitions, so it may also hang or have stopped polling"
+    if verdict.progress not in (*STALL_ADVICE, "overdue") and not verdict.blames_record:
+        hint += f"; if the group pauses by design, {_delay_advice(backlog)}"
     remedies = _record_remedies(backlog, entry)
     if verdict.progress in STALL_ADVICE:
-        remedies = [read_remedy("show the group's members", ["group", "members", *positional(backlog.group)])]
+        remedies = [_show_members(backlog)]
     elif verdict.blames_record and entry.oldest_offset is not None and not entry.is_shared:
         remedies.append(
             _reset("skip the group's next record", backlog, [_name(entry)], to_offset=entry.oldest_offset + 1)
@@ -102,9 +123,45 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     )
 
 
+def _is_left_out(judged: Judged) -> bool:
+    """Return whether the fault is in a partition that has neither an offset nor an owner."""
+    entry, verdict = judged
+    return verdict.word in ("stalled", "stopped") and entry.committed is None and not entry.members
+
+
+def _unowned(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    """Return the cause for the partitions that no consumer of a running group reads."""
+    unowned = [judged for judged in backlog.partitions if judged[1].word == "stopped" or _is_left_out(judged)]
+    if not unowned or not (
+        backlog.members or backlog.is_committing or any(row.word == "stalled" for _, row in unowned)
+    ):
+        return None
+    hint = "the group's consumers choose their own partitions: check that every instance runs, and restart or "
+    hint += "reconfigure a job that has missed added partitions"
+    if backlog.members:
+        hint = "no member is assigned these partitions: check the members' subscriptions and assignor, and restart a "
+        hint += "member to force a rebalance"
+    if any(map(_is_left_out, unowned)):
+        hint += "; in a partition without an offset, auto.offset.reset=latest skips the existing records"
+    return cause(
+        "group-stalled",
+        "warning" if any(verdict.is_confirmed for _, verdict in unowned) else "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} does not read {counted(len(unowned), 'partition')}",
+        _position_text(evidence, backlog, unowned),
+        hint=hint,
+        effects=_partition_effects(unowned),
+        remedies=[_show_members(backlog)] if backlog.members else [],
+    )
+
+
+def _show_members(backlog: Backlog) -> Remedy:
+    return read_remedy("show the group's members", ["group", "members", *positional(backlog.group)])
+
+
 def _suspected(evidence: Evidence, backlog: Backlog) -> Cause | None:
     """Return a note on the partitions whose commit is overdue, before the samples suffice for a verdict."""
-    overdue = [judged for judged in backlog.partitions if judged[1].progress == "overdue"]
+    overdue = [judged for judged in backlog.partitions if judged[1].progress == "overdue" and not judged[1].word]
     if not overdue:
         return None
     return cause(
@@ -163,7 +220,7 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
     """A group whose topics receive no records may be a finished batch job, and a group that has just
     lost its members may be restarting: neither is a fault."""
     stuck = [judged for judged in backlog.partitions if judged[1].word == "stopped"]
-    if backlog.members or not stuck:
+    if not stuck or any(verdict.progress == "overdue" for _, verdict in stuck):
         return None
     is_written = any(verdict.produce_rate or verdict.progress == "lag-growing" for _, verdict in stuck)
     is_lasting = any(verdict.is_confirmed for _, verdict in stuck)
@@ -173,7 +230,7 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
         f"group {backlog.group}",
         f"Group {backlog.group} has no members",
         f"no members, {_unread_text(evidence, backlog, stuck)}",
-        hint="start the group's consumers; if the group is a job that runs at intervals, mute this cause",
+        hint=f"start the group's consumers; if the group is a job that runs at intervals, {_delay_advice(backlog)}",
         effects=_partition_effects(stuck),
         remedies=_record_remedies(backlog, _oldest(stuck)[0]),
     )
@@ -254,6 +311,24 @@ def _throttled(backlog: Backlog) -> Cause | None:
     )
 
 
+def _overdue(backlog: Backlog) -> Cause | None:
+    """Return the cause for records that are older than the group's declared delay."""
+    late = [judged for judged in backlog.partitions if judged[1].progress == "overdue" and judged[1].word]
+    if not late:
+        return None
+    entry, verdict = _oldest(late)
+    advice = "start the group's consumers" if verdict.word == "stopped" else "check that the consumers run and keep up"
+    return cause(
+        "group-falling-behind",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} exceeds its allowed delay",
+        f"in {_name(entry)}, {verdict.reason}",
+        hint=f"{advice}; if the group may be later, {_delay_advice(backlog)}",
+        effects=_partition_effects(late),
+    )
+
+
 def _slow(backlog: Backlog) -> Cause | None:
     slow = [judged for judged in backlog.partitions if judged[1].word in ("behind", "falling-behind")]
     if not slow:
@@ -261,13 +336,16 @@ def _slow(backlog: Backlog) -> Cause | None:
     unread, growth = backlog.unread(slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
     is_growing = any(verdict.word == "falling-behind" for _, verdict in slow)
     progress = slow[0][1].progress
+    hint = MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS
+    if not is_growing:
+        hint += f"; if the group is late by design, {_delay_advice(backlog)}"
     return cause(
         "group-falling-behind",
-        "warning" if is_growing or progress == "rebalancing" else "info",
+        "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} {_STALL_TITLES.get(progress, 'is falling behind' if is_growing else 'stays behind')}",
         unread.text + (f" (+{rate_count_text(growth)})" if growth > 0 else ""),
-        hint=STALL_ADVICE.get(progress, MORE_MEMBERS if slow[0][0].is_shared else MORE_CONSUMERS),
+        hint=STALL_ADVICE.get(progress, hint),
         effects=_partition_effects(slow),
     )
 

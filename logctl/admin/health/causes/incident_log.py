@@ -23,7 +23,7 @@ from logctl.admin.health.causes.incidents import (
     meaning,
     options_of,
 )
-from logctl.admin.health.causes.model import Cause
+from logctl.admin.health.causes.model import UNCHECKED_MARK, Cause
 from logctl.admin.health.causes.recovery import measure_recovery
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.cluster_view import ClusterView, missing
@@ -137,10 +137,13 @@ def incident_row(incident: Incident) -> dict[str, Any]:
         "cause_name": cause["name"],
         "title": _title(incident),
         "state": incident.state,
+        "is_unchecked": incident.is_unchecked,
         "is_note": incident.is_note,
         "began_ms": cause["since_ms"] or incident.seen_ms,
         "ended_ms": incident.ended_ms,
-        "progress": "cannot be checked now" if incident.is_unchecked else incident.progress + left,
+        "progress": "cannot be checked now"
+        if incident.is_unchecked or cause["unchecked_since_ms"]
+        else incident.progress + left,
         "resolved_by": list(dict.fromkeys(change.title for change in done)),
         "remedies": [
             {**step.remedy, "is_offered": step.is_offered, "is_done": step.done_by is not None} for step in steps
@@ -155,8 +158,11 @@ def _title(incident: Incident) -> str:
         return cause["title"]
     if cause["kind"] == "broker-down" and subject == "cluster":
         return "No broker answered"
+    last_title = cause["title"].removesuffix(UNCHECKED_MARK)
+    if incident.is_unchecked:
+        return f"Unchecked: {last_title}"
     if incident.is_note or cause["kind"] not in _TITLES or " " not in subject:
-        return f"Ended: {cause['title']}"
+        return f"Ended: {last_title}"
     recovering, resolved = _TITLES[cause["kind"]]
     title = recovering if incident.state == RECOVERING else resolved
     return title.format(subject=subject, Subject=subject[0].upper() + subject[1:])

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
-from logctl.admin.health.causes.merging import with_groups_merged
-from logctl.admin.health.causes.model import Cause
+from logctl.admin.health.causes.merging import split_retired, with_groups_merged
+from logctl.admin.health.causes.model import Cause, is_unchecked
 from logctl.admin.listings.cells import subject_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
@@ -125,18 +125,24 @@ def folded(view: View, findings: Sequence[HealthFinding]) -> View:
     return view._replace(nested=view.nested and view.nested._replace(beside_headline=without_cause, brief=brief))
 
 
+def _shown_causes(item: Mapping[str, Any]) -> tuple[list[Cause], list[str]]:
+    causes, retired = split_retired([cause for cause in item["causes"] if not cause["muted_until_ms"]])
+    return list(with_groups_merged(causes)), retired
+
+
 def _health_headline(item: Mapping[str, Any]) -> str:
     lines = [_verdict_line(item)]
-    for cause in with_groups_merged(cause for cause in item["causes"] if not cause["muted_until_ms"]):
-        lines += _cause_lines(cause)
+    causes, retired = _shown_causes(item)
+    lines += (line for cause in causes for line in _cause_lines(cause))
+    lines += (line for note in retired for line in ("", f"info: {note}"))
     lines += (line for cause in item["causes"] if cause["muted_until_ms"] for line in ("", f"muted: {cause['title']}"))
     return "".join(neutral(line) + "\n" for line in lines) + ("\n" if item["causes"] and item["findings"] else "")
 
 
 def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
     """Return the verdict, a line for each of the first notes, and the warnings in full."""
-    causes = list(with_groups_merged(cause for cause in item["causes"] if not cause["muted_until_ms"]))
-    notes = [cause["title"] for cause in causes if cause["severity"] == "info"]
+    causes, retired = _shown_causes(item)
+    notes = [cause["title"] for cause in causes if cause["severity"] == "info"] + retired
     for check in dict.fromkeys(finding["check"] for finding in findings):
         first, *others = (finding for finding in findings if finding["check"] == check)
         subject = "" if first["subject"] == "cluster" else f"{subject_text(first['subject'])}: "
@@ -152,7 +158,9 @@ def _brief_text(item: Mapping[str, Any], findings: Sequence[FoundFault]) -> str:
 def _verdict_line(item: Mapping[str, Any]) -> str:
     size = f"{counted(item['brokers'], 'broker')}, {counted(item['topics'], 'topic')}"
     muted = f", {counted(item['muted'], 'muted cause')}" if item["muted"] else ""
-    return f"cluster {item['name']} is {item['verdict']}: {size}, {counted(len(item['checks']), 'check')}{muted}"
+    has_gaps = item["verdict"] == "healthy" and any(map(is_unchecked, item["causes"]))
+    status = "partly unchecked" if has_gaps else item["verdict"]
+    return f"cluster {item['name']} is {status}: {size}, {counted(len(item['checks']), 'check')}{muted}"
 
 
 def _cause_lines(cause: Cause) -> Iterator[str]:

@@ -7,11 +7,16 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Final
 
-from logctl.admin.health.causes.model import Cause, cause, read_remedy
+from logctl.admin.health.causes.model import UNCHECKED_MARK, Cause, cause, read_remedy
 from logctl.admin.wording import listed
 
 _SHOWN_GROUPS: Final = 5
 _NAMED_GROUPS: Final = 20
+_LISTED_GROUPS: Final = 100
+_NAMES_PER_LINE: Final = 5
+_DETAILED_KINDS: Final = ("group-stalled", "group-window-full", "group-falling-behind")
+"""The faults of running groups, which get a line each."""
+_NOTE_TITLES: Final = {"group-stalled": "may be stalled", "group-losing-records": "may lose unread records"}
 _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
     "group-window-full": "have a full window",
@@ -21,7 +26,7 @@ _PLURAL_TITLES: Final = {
     "group-redelivering": "get many records again",
     "group-stopped": "have no members",
     "group-losing-records": "lose unread records",
-    "group-falling-behind": "fall behind",
+    "group-falling-behind": "are behind",
     "group-unsubscribed": "have offsets in topics that they do not read",
 }
 
@@ -35,15 +40,46 @@ def with_groups_merged(causes: Iterable[Cause]) -> Iterator[Cause]:
         yield from alike
 
 
+def split_retired(causes: Sequence[Cause]) -> tuple[list[Cause], list[str]]:
+    """Return the causes without the notes on several groups that have no members, and one line for those notes."""
+    notes = {
+        entry["name"]: entry for entry in causes if (entry["kind"], entry["severity"]) == ("group-stopped", "info")
+    }
+    if len(notes) < 2:
+        return list(causes), []
+    count = sum(note["extent"] for note in notes.values())
+    names = [_group_of(note) for note in notes.values() if note["subject"] != "cluster"][:3]
+    more = f" and {count - len(names):,} more" if count > len(names) else ""
+    line = f"{count:,} groups have no members: {', '.join(names)}{more}"
+    return [entry for entry in causes if entry["name"] not in notes], [line]
+
+
 def _merged(causes: Sequence[Cause]) -> Cause:
-    kind = causes[0]["kind"]
+    kind, is_note = causes[0]["kind"], causes[0]["severity"] == "info"
+    titles = _PLURAL_TITLES | _NOTE_TITLES if is_note else _PLURAL_TITLES
     return cause(
         kind,
         causes[0]["severity"],
         "cluster",
-        f"{len(causes):,} more groups {_PLURAL_TITLES[kind]}",
-        listed((entry["subject"].removeprefix("group ") for entry in causes), _NAMED_GROUPS),
-        hint="" if causes[0]["severity"] == "info" else "`logctl dash` and -o json show the cause of each group",
+        f"{len(causes):,} more groups {titles[kind]}",
+        listed(map(_group_of, causes), _NAMED_GROUPS) if is_note else "the worst first:",
+        hint="" if is_note else "`logctl dash` and -o json show the cause of each group",
+        effects=() if is_note else _group_lines(causes),
         remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
         extent=len(causes),
     )
+
+
+def _group_lines(causes: Sequence[Cause]) -> Iterator[str]:
+    shown = causes[:_LISTED_GROUPS]
+    names = [_group_of(entry) + (UNCHECKED_MARK if entry["unchecked_since_ms"] else "") for entry in shown]
+    if causes[0]["kind"] in _DETAILED_KINDS:
+        yield from (f"{name}: {entry['detail']}" for name, entry in zip(names, shown, strict=True))
+    else:
+        yield from (", ".join(names[at : at + _NAMES_PER_LINE]) for at in range(0, len(names), _NAMES_PER_LINE))
+    if len(causes) > len(shown):
+        yield f"and {len(causes) - len(shown):,} more"
+
+
+def _group_of(entry: Cause) -> str:
+    return entry["subject"].removeprefix("group ")

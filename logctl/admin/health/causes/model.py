@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.plugins import plugins
@@ -44,6 +44,7 @@ else:
     Kind = Literal[KINDS]  # for the JSON schema
 Level = Literal["critical", "warning", "info"]
 LEVELS: Final[tuple[Level, ...]] = ("critical", "warning", "info")
+UNCHECKED_MARK: Final = " (unchecked)"
 
 
 class RecordPosition(TypedDict):
@@ -81,6 +82,9 @@ class Cause(TypedDict):
     remedies: Annotated[list[Remedy], "commands that help to fix the problem, the best first"]
     extent: Annotated[int, "a number that rises when the fault spreads, such as the count of affected partitions"]
     muted_until_ms: Annotated[int | None, "when the cause's mute ends, in ms since 1970; null: not muted"]
+    unchecked_since_ms: Annotated[
+        int | None, "since when a watcher could not check this last known warning, in ms since 1970; null: checked"
+    ]
 
 
 def cause(
@@ -111,7 +115,13 @@ def cause(
         "remedies": list(remedies),
         "extent": extent,
         "muted_until_ms": None,
+        "unchecked_since_ms": None,
     }
+
+
+def is_unchecked(cause: Mapping[str, Any]) -> bool:
+    """Return whether the cause reports unread data, or is a last known warning."""
+    return bool(cause["name"].startswith("other cluster unread ") or cause.get("unchecked_since_ms"))
 
 
 def change_remedy(label: str, change: str, **arguments: Any) -> Remedy:

@@ -12,7 +12,7 @@ from logctl.admin.health.causes.backlogs import BacklogReader, GroupReadings
 from logctl.admin.health.causes.brokers import down_brokers
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.emergency_limits import EmergencyLimitReader
-from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, ProducerQuota, RetentionRules
+from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.health.causes.growth import GrowthMeter, ReplicaId
 from logctl.admin.health.causes.hooks import BacklogFilter
 from logctl.admin.health.causes.model import Cause
@@ -38,7 +38,8 @@ from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
 
 _PATIENCE_S: Final = 10.0
-_GROUPS: Final = "consumer groups"
+_LAG_PATIENCE_S: Final = 24.0
+"""Reading the past of a large cluster's groups takes up to half of this time."""
 _LAG_REUSE: Final = 25
 """The lag is reused for this multiple of the CPU time that it took to read."""
 
@@ -68,6 +69,7 @@ class CauseMonitor:
         self._log_dirs: object = None
         self._log_dir_paths: set[str] = set()
         self._since_ms: dict[str, int | None] | None = None
+        self._causes: list[Cause] = []
         self._has_groups = False
         self._unread: dict[str, LogctlError] = {}
         self.evidence: Evidence | None = None
@@ -80,9 +82,10 @@ class CauseMonitor:
             self._log_dirs = view.log_dirs
             self._meter.add(view.taken_s, view.log_dirs, _out_of_sync(view))
             self._log_dir_paths.update(log_dir_paths(view))
+        for_groups = session.deadline.at_most(min(_LAG_PATIENCE_S, session.deadline.left_s * 0.8))
         quota, limits = together(
             cluster,
-            lambda: self._read_groups(cluster, view, _share_of(session.deadline), session.watched),
+            lambda: self._read_groups(cluster, view, for_groups, session.watched),
             lambda: self._read_left_remedies(cluster, view, session.deadline),
         )[1]
         now_ms = int(self._clock() * 1000)
@@ -100,7 +103,8 @@ class CauseMonitor:
         earlier_ms = self.evidence.all_read_ms if self.evidence else None
         evidence = evidence._replace(unread=dict(self._unread), all_read_ms=earlier_ms if self._unread else now_ms)
         self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
-        return self._dated(causes_of(self.evidence), now_ms)
+        self._causes = self._dated(causes_of(self.evidence._replace(previous_causes=self._causes)), now_ms)
+        return self._causes
 
     @contextmanager
     def _reading(self, name: str) -> Iterator[None]:
@@ -130,22 +134,23 @@ class CauseMonitor:
             return
         self._groups, self._retention, self._tiered_sizes, self._has_groups = GroupReadings(), {}, {}, False
         if silent := down_brokers(view) & view.brokers.keys():
-            self._unread[_GROUPS] = view.silent[min(silent)]
+            self._unread[GROUPS] = view.silent[min(silent)]
             self._reader.skip()
             return
         before_bytes = cluster.client.traffic_bytes
-        with self._reading(_GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
+        with self._reading(GROUPS), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
             groups = self._reader.read(cluster, deadline, is_watcher=is_watcher)
             if failures := [error for error in self._reader.failures.values() if not isinstance(error, NotOffered)]:
-                self._unread[_GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
+                self._unread[GROUPS] = min(failures, key=lambda error: isinstance(error, AccessDenied))
             backlogs = groups.backlogs
             for backlog_filter in hooks(lambda plugin: plugin.backlog_filter, BacklogFilter):
                 backlogs = backlog_filter.select(cluster, view.topics, backlogs, deadline)
-            self._groups, self._has_groups = groups._replace(backlogs=backlogs), True
+            self._groups, self._has_groups = groups._replace(backlogs=backlogs, checked_groups=frozenset()), True
             topics = {entry.topic for backlog in backlogs for entry, _ in backlog.partitions}
             self._retention = self._reader.retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
-        positions = None if _GROUPS in self._unread else self._reader.positions
+            self._groups = groups._replace(backlogs=backlogs)
+        positions = None if GROUPS in self._unread else self._reader.positions
         self._reuse.keep_if_idle(
             "lag", view.taken_s, positions, cluster.client.traffic_bytes - before_bytes, FOR_FIGURES
         )

@@ -82,7 +82,8 @@ def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: i
 
 def _of_group(evidence: Evidence, group: str, gone_for_ms: int) -> MeasuredRecovery | None:
     backlog = next((backlog for backlog in evidence.backlogs if backlog.group == group), None)
-    if backlog is None or not (behind := backlog.partitions):
+    behind = [judged for judged in backlog.partitions if judged[1].progress != "delayed"] if backlog else []
+    if backlog is None or not behind:
         return MeasuredRecovery(gone_for_ms >= _CALM_MS, "no partition falls behind")
     if any(verdict.word == "expired" for _, verdict in behind):
         return None  # the loss hides whether the group is still slow or stalled
