@@ -12,6 +12,7 @@ from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
 from logctl.tui.data.trends import TRENDS, Trend
 
 _OVERDUE_INTERVALS: Final = 3
+_FADING: Final = 0.95
 _EMPTY: Final = ReadItems(())
 _NO_ITEMS: Final[Mapping[str, Item]] = MappingProxyType({})
 
@@ -31,6 +32,8 @@ class ReadingStore:
         """By a view's name: the demo's reason why the view is empty, in place of the view's own notice."""
         self._trends = {name: Trend(name) for name in TRENDS}
         self._readings: dict[str, Reading] = {}
+        self._slowest_s: dict[str, float] = {}
+        """By source; it fades with each read. Reads that reuse the lag of groups are much quicker than the others."""
         self._by_name: dict[str, Mapping[str, Item]] = {}
         """Items by source and name: a table that is sorted by a figure looks up one for each row."""
 
@@ -44,6 +47,8 @@ class ReadingStore:
             if trend.source == reading.source:
                 trend.add(reading, self.now_s())
         self._readings[reading.source] = reading
+        if reading.error is None:
+            self._slowest_s[reading.source] = max(reading.took_s, _FADING * self._slowest_s.get(reading.source, 0.0))
         self._by_name[reading.source] = _NO_ITEMS if reading.value is None else reading.value.by_name
 
     def reading(self, source: str) -> Reading:
@@ -72,9 +77,9 @@ class ReadingStore:
         return None if read_s is None else max(0.0, self.now_s() - read_s)
 
     def is_overdue(self, source: PolledSource, intervals: float = _OVERDUE_INTERVALS) -> bool:
-        """Whether the next reading should have arrived long ago, given how long the last read took."""
+        """Whether the next reading should have arrived long ago, given how long recent reads took."""
         age_s, reading = self.age_s(source.name), self.reading(source.name)
-        due_s = max(source.interval_s * self.pace, 1.0, 2 * reading.took_s) + reading.took_s
+        due_s = max(source.interval_s * self.pace, 1.0, 2 * reading.took_s) + self._slowest_s.get(source.name, 0.0)
         idle_s = reading.idle_pause_s and reading.idle_pause_s * self.pace
         return age_s is not None and not self.is_paused and age_s > idle_s + intervals * due_s
 
@@ -89,4 +94,5 @@ class ReadingStore:
         """Forget everything: another cluster is shown."""
         self._readings.clear()
         self._by_name.clear()
+        self._slowest_s.clear()
         self._trends = {name: Trend(name) for name in TRENDS}
