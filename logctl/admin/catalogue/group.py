@@ -179,7 +179,12 @@ def describe(
 
     found = _describe(session, groups, named, state, kind)
     statuses = read_statuses(session.cluster, {group.name: group for group in found.groups}, session.deadline)
-    items = [described(group, statuses.get(group.name, ())) for group in found.groups]
+    expiries = {}
+    if not all(group.members for group in found.groups):
+        from logctl.admin.groups.offset_expiry import expiries_of
+
+        expiries = expiries_of(session.cluster, found.groups, session.deadline)
+    items = [described(group, statuses.get(group.name, ()), expiries.get(group.name)) for group in found.groups]
     return DESCRIBED.view(items, found.failures, cluster_id=found.cluster_id)
 
 

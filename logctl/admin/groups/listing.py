@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
+from logctl.admin.groups.expiry_listing import ExpiryField, expiry_clauses, expiry_item
 from logctl.admin.listings.cells import places_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
+    from logctl.admin.groups.offset_expiry import OffsetExpiry
     from logctl.admin.groups.streams_status import TopologyStatus
     from logctl.client.admin.group_kinds import Group, Member
     from logctl.client.admin.groups import GroupOverview
@@ -73,6 +75,7 @@ class DescribedGroup(TypedDict):
     coordinator: Coordinator
     epoch: Annotated[int | None, "group epoch; null in classic groups"]
     assignment_epoch: Annotated[int | None, "the group epoch that the target assignment was computed for"]
+    offsets_expiry: ExpiryField
     statuses: Annotated[list[GroupStatus], "the faults of a streams group's topics and topology"]
     members: list[DescribedMember]
 
@@ -177,7 +180,9 @@ def listed(group: GroupOverview) -> ListedGroup:
     }
 
 
-def described(group: Group, statuses: Sequence[TopologyStatus] = ()) -> DescribedGroup:
+def described(
+    group: Group, statuses: Sequence[TopologyStatus] = (), expiry: OffsetExpiry | None = None
+) -> DescribedGroup:
     broker = group.coordinator
     return {
         "name": group.name,
@@ -188,6 +193,7 @@ def described(group: Group, statuses: Sequence[TopologyStatus] = ()) -> Describe
         "coordinator": {"id": broker.node_id, "address": str(broker.address)},
         "epoch": group.epoch,
         "assignment_epoch": group.assignment_epoch,
+        "offsets_expiry": expiry_item(expiry),
         "statuses": status_items(statuses),
         "members": [member_item(member) for member in group.members],
     }
@@ -244,6 +250,7 @@ def _headline(item: Mapping[str, Any]) -> str:
         *([f"epoch {item['epoch']}"] if item["epoch"] is not None else []),
         f"coordinator {coordinator['id']} ({coordinator['address']})",
         f"members {len(item['members'])}",
+        *expiry_clauses(item),
     ]
     lines = [", ".join(parts), *(f"{status['detail']}; {status['remedy']}" for status in item["statuses"])]
     return "".join(f"{neutral(line)}\n" for line in lines)

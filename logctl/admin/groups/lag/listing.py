@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
+from logctl.admin.groups.expiry_listing import ExpiryField, expiry_clauses, expiry_item
 from logctl.admin.groups.lag.words import STALL_ADVICE, Level, Progress, Word, level_of, remedy_of, state_of
 from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
@@ -22,7 +23,7 @@ from logctl.admin.groups.share_listing import (
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, frequency, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import count_text, duration_text, rate_count_text
+from logctl.admin.listings.units import count_text, duration_text, rate_count_text, time_text
 from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from logctl.admin.groups.lag.model import JudgedGroup
     from logctl.admin.groups.lag.monitor import LagMonitor
     from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.admin.groups.offset_expiry import OffsetExpiry
 
 
 class LaggingPartition(TypedDict):
@@ -109,6 +111,7 @@ class LaggingGroup(TypedDict):
     quota: Annotated[str | None, "the quota that holds the group back"]
     share: Annotated[ShareFigures | None, "the state of a share group's records; null for other groups"]
     repartition_lag: Annotated[int | None, "the part of a running streams group's lag that is in repartition topics"]
+    offsets_expiry: ExpiryField
     statuses: Annotated[list[GroupStatus], "the faults of a streams group's topics and topology"]
     partitions: Annotated[list[LaggingPartition], "the lag of each partition; empty with --summary"]
 
@@ -126,6 +129,11 @@ def total_lag_text(group: Mapping[str, Any]) -> str:
     """Format a group's lag, with '+' after a sum that leaves out partitions."""
     is_minimum = group.get("total_lag_is_minimum") and group["total_lag"] is not None
     return count_text(group["total_lag"]) + ("+" if is_minimum else "")
+
+
+def _expiry_ms(group: Mapping[str, Any]) -> int | None:
+    at_ms: int | None = (group.get("offsets_expiry") or {}).get("at_ms")
+    return at_ms
 
 
 def time_lag_text(item: Mapping[str, Any]) -> str:
@@ -215,18 +223,22 @@ SUMMARY: Final = (
     count("NEVER-COMMITTED", "never_committed_count", wide=True),
     count("LOST", "lost_records", wide=True),
     plain("QUOTA", "quota", wide=True),
+    Column("OFFSETS-EXPIRE", lambda group: time_text(_expiry_ms(group)), value=_expiry_ms, wide=True),
 )
 """Of --summary: a row for each group."""
 
 
-def items_of(lags: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool) -> Iterator[LaggingGroup]:
+def items_of(
+    lags: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool, expiries: Mapping[str, OffsetExpiry]
+) -> Iterator[LaggingGroup]:
     """Yield the item of each group, and remove the group from `lags` to free its memory."""
     lags.groups.reverse()
     while lags.groups:
-        yield group_item(monitor.judge(lags.groups.pop()), now_ms, summary)
+        lag = lags.groups.pop()
+        yield group_item(monitor.judge(lag), now_ms, summary, expiries.get(lag.group.name))
 
 
-def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
+def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetExpiry | None = None) -> LaggingGroup:
     """Return a group as it is listed; with `summary`, without its partitions."""
     lag, verdict = judged.found, judged.verdict
     rows = list(zip(lag.partitions, judged.partitions, strict=True))
@@ -266,6 +278,7 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
         "quota": judged.quota,
         "share": group_figures(lag.partitions) if lag.group.kind == "share" else None,
         "repartition_lag": lag.repartition_lag,
+        "offsets_expiry": expiry_item(expiry),
         "statuses": status_items(lag.statuses),
         "partitions": [] if summary else [_row(lag, entry, row_verdict, now_ms) for entry, row_verdict in rows],
     }
@@ -386,6 +399,7 @@ def _headline(item: Mapping[str, Any]) -> str:
             if item["never_catches_up"] and (item["lag_rate"] or 0) > 0
             else []
         ),
+        *expiry_clauses(item),
     ]
     verdict = f"{state_of(item) or 'no lag verdict'}: {item['reason']}"
     remedy = f"; {item['remedy']}" if item["remedy"] else ""

@@ -13,6 +13,7 @@ from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.lag.sampling import BRIEF_S, sample_for, sample_until_judged
 from logctl.admin.groups.lag.trend import TREND_S
+from logctl.admin.groups.offset_expiry import ExpiryReader
 from logctl.admin.listings.listing import View
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
@@ -35,6 +36,7 @@ def lag_poller(
     must grow; a part of the span passes before the first commit and after the last."""
     trend_s = min(TREND_S, span_s / 2 if span_s else TREND_S, patience_s or TREND_S)
     monitor = LagMonitor(selection, LagLimits(patience_s, trend_s), topics=topics or None)
+    expiry_reader = ExpiryReader()
 
     def look(session: Session) -> View:
         monitor.is_watcher = session.watched
@@ -52,7 +54,9 @@ def lag_poller(
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
         if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(monitor, lags):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
-        view = _lag_view(session, lags, monitor, limits, summary)
+        shown = lags.groups if session.shows_details or not summary else ()
+        expiries = expiry_reader.read(session.cluster, shown, session.deadline.at_least(session.timeout_s))
+        view = _lag_view(session, lags, items_of(lags, monitor, now_ms(), summary, expiries), limits, summary)
         return view._replace(empty=f"no listed group reads {' or '.join(topics)}") if topics else view
 
     return look
@@ -63,8 +67,9 @@ def _lacks_verdict(monitor: LagMonitor, lags: FoundGroups) -> bool:
     return any(verdict.is_pending for lag in running for verdict in monitor.judge(lag).partitions)
 
 
-def _lag_view(session: Session, lags: FoundGroups, monitor: LagMonitor, limits: Alerts, summary: bool) -> View:
-    items: Iterable[LaggingGroup] = items_of(lags, monitor, now_ms(), summary)
+def _lag_view(
+    session: Session, lags: FoundGroups, items: Iterable[LaggingGroup], limits: Alerts, summary: bool
+) -> View:
     has_failed = False
     if summary or limits.wanted or session.watched:
         groups = sorted(items, key=worst_first)

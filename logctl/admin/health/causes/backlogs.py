@@ -14,6 +14,7 @@ from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.groups.offset_expiry import ExpiryReader, OffsetExpiry
 from logctl.admin.groups.streams_status import is_unready
 from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.retention import read_retention
@@ -33,6 +34,7 @@ class GroupReadings(NamedTuple):
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
     share_groups: Sequence[GroupLag] = ()
+    offset_expiries: Mapping[str, OffsetExpiry] = MappingProxyType({})
     checked_groups: frozenset[str] = frozenset()
 
 
@@ -59,6 +61,7 @@ class BacklogReader:
         self._monitor = LagMonitor(GroupSelection())
         self.failures: Mapping[str, LogctlError] = {}
         self.positions: object = None
+        self._expiries = ExpiryReader()
         self._unassigned = UnassignedGroups()
         self._monitor.read_meanwhile = self._read_retention_ahead
         self._retention_ahead: dict[str, RetentionRules] = {}
@@ -81,6 +84,7 @@ class BacklogReader:
                 for name, topic in dead_letter_topics(cluster, shares, deadline).items()
             },
             list(shares.values()),
+            self._expiries.read(cluster, (lag for lag in groups if lag.total), deadline),
             frozenset(lag.group.name for lag in groups if all(row.end is not None for row in lag.partitions)),
         )
 

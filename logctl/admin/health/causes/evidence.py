@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from logctl.admin.groups.dead_letters import DeadLetterTopic
     from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
     from logctl.admin.groups.lag.verdict import LagVerdict
+    from logctl.admin.groups.offset_expiry import OffsetExpiry
     from logctl.admin.health.causes.growth import Growth
     from logctl.admin.health.causes.mutes import Mute
     from logctl.common.errors import LogctlError
@@ -136,6 +137,7 @@ class Evidence(NamedTuple):
     unassigned_groups: Sequence[GroupLag] = ()
     dead_letter_topics: Mapping[str, DeadLetterTopic] = MappingProxyType({})
     share_groups: Sequence[GroupLag] = ()
+    offset_expiries: Mapping[str, OffsetExpiry] = MappingProxyType({})
     checked_groups: frozenset[str] = frozenset()
     """The groups whose offsets, ends and retention were all read."""
     previous_causes: Sequence[Cause] = ()

@@ -51,6 +51,11 @@ def expiry_threats(
     return sorted(threats, key=lambda threat: (not threat.is_confirmed, threat.left_ms is None, threat.left_ms))
 
 
+def notice_ms(limit_ms: int) -> float:
+    """Return how long before the end of a retention time a loss is announced."""
+    return max(limit_ms / 4, min(_HOUR_MS, limit_ms / 2))
+
+
 def _unread_share(verdict: LagVerdict) -> float:
     """Return the share of the produced records that the group does not read; 1 for a group without progress."""
     if verdict.aging and verdict.word == "ok":
@@ -66,7 +71,7 @@ def _by_time(entry: PartitionLag, verdict: LagVerdict, limit_ms: int, now_ms: in
         return None
     age_ms = now_ms - entry.oldest_ms
     left_ms = max(0, limit_ms - age_ms) / aging
-    if left_ms > max(limit_ms / 4, min(_HOUR_MS, limit_ms / 2)):
+    if left_ms > notice_ms(limit_ms):
         return None
     is_in_time = verdict.catch_up_s is not None and left_ms > verdict.catch_up_s * 1000
     if verdict.aging and not verdict.never and (is_in_time or age_ms > 2 * limit_ms):

@@ -14,6 +14,7 @@ from logctl.admin.groups.lag.words import FEWER_REDELIVERIES, MORE_CONSUMERS, MO
 from logctl.admin.groups.share_listing import given_up_text, latest_given_up
 from logctl.admin.health.causes.emergency_limits import restoring_remedies
 from logctl.admin.health.causes.evidence import Backlog, Evidence
+from logctl.admin.health.causes.expiring_offsets import expiring_offsets
 from logctl.admin.health.causes.expiry import expiry_threats
 from logctl.admin.health.causes.group_setup import setup_causes
 from logctl.admin.health.causes.hooks import GroupAdvice
@@ -55,7 +56,8 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
             standing = (
                 _stopped(evidence, backlog) or _overdue(backlog) or _slow(backlog) or _suspected(evidence, backlog)
             )
-        for found in filter(None, (standing, losing, _redelivering(backlog), _unsubscribed(whole))):
+        expiring = expiring_offsets(evidence, backlog)
+        for found in filter(None, (standing, losing, expiring, _redelivering(backlog), _unsubscribed(whole))):
             for advice in hooks(lambda plugin: plugin.group_advice, GroupAdvice):
                 advice.amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)

@@ -24,6 +24,7 @@ _PLURAL_TITLES: Final = {
     "group-dead-letters": "have an unfit dead-letter topic",
     "group-gave-up": "have given up records",
     "group-redelivering": "get many records again",
+    "group-offsets-expiring": "may lose their offsets",
     "group-stopped": "have no members",
     "group-losing-records": "lose unread records",
     "group-falling-behind": "are behind",
@@ -41,17 +42,17 @@ def with_groups_merged(causes: Iterable[Cause]) -> Iterator[Cause]:
 
 
 def split_retired(causes: Sequence[Cause]) -> tuple[list[Cause], list[str]]:
-    """Return the causes without the notes on several groups that have no members, and one line for those notes."""
-    notes = {
-        entry["name"]: entry for entry in causes if (entry["kind"], entry["severity"]) == ("group-stopped", "info")
-    }
-    if len(notes) < 2:
-        return list(causes), []
-    count = sum(note["extent"] for note in notes.values())
-    names = [_group_of(note) for note in notes.values() if note["subject"] != "cluster"][:3]
-    more = f" and {count - len(names):,} more" if count > len(names) else ""
-    line = f"{count:,} groups have no members: {', '.join(names)}{more}"
-    return [entry for entry in causes if entry["name"] not in notes], [line]
+    """Return the causes without the notes on several retired groups, and a line for each kind of those notes."""
+    others, lines = list(causes), []
+    for kind in ("group-offsets-expiring", "group-stopped"):
+        notes = [entry for entry in others if (entry["kind"], entry["severity"]) == (kind, "info")]
+        if len(notes) > 1:
+            count = sum(note["extent"] for note in notes)
+            names = [_group_of(note) for note in notes if note["subject"] != "cluster"][:_NAMES_PER_LINE]
+            more = f" and {count - len(names):,} more" if count > len(names) else ""
+            lines.append(f"{count:,} groups {_PLURAL_TITLES[kind]}: {', '.join(names)}{more}")
+            others = [entry for entry in others if entry not in notes]
+    return others, lines
 
 
 def _merged(causes: Sequence[Cause]) -> Cause:

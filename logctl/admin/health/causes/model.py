@@ -20,6 +20,7 @@ KINDS: Final = (
     "group-window-full",
     "group-not-ready",
     "group-losing-records",
+    "group-offsets-expiring",
     "group-dead-letters",
     "group-gave-up",
     "group-stopped",

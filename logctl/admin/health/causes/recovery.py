@@ -34,7 +34,9 @@ def measure_recovery(evidence: Evidence, incident: Incident) -> MeasuredRecovery
         return _of_disk(evidence, incident, int(name), gone_for_ms)
     if kind.startswith("group-"):
         has_gaps = any(not isinstance(error, AccessDenied) for error in evidence.unread.values())
-        return _of_group(evidence, name, gone_for_ms) if evidence.has_groups and not has_gaps else None
+        if has_gaps or not evidence.has_groups:
+            return None
+        return MeasuredRecovery(True) if kind == "group-offsets-expiring" else _of_group(evidence, name, gone_for_ms)
     if any(finding.serious and finding.obstacle is not None for finding in evidence.findings):
         return None
     if is_service_silent(evidence.findings, kind):
