@@ -43,6 +43,7 @@ _CERTIFICATE: Final = "The TLS certificate of listener {{ $labels.listener }} on
 _WITH_OWN_ALERT: Final = "missing-brokers|under-replicated|at-min-isr|full-log-dirs|lagging-quorum|quorum-voters"
 """The health checks whose warnings another rule reports."""
 _UNLESS_GROUP_OK: Final = 'unless on (cluster, consumergroup) logctl_consumergroup_verdict{@exporter, verdict="ok"}'
+_ALLOWED_DELAY: Final = "max by (cluster, consumergroup) (logctl_consumergroup_allowed_delay_seconds{@exporter})"
 _UNLESS_NODE_DOWN: Final = "unless on (cluster) up{@node} == 0"
 
 
@@ -142,8 +143,10 @@ _ALERTS: Final = (
     AlertRule(
         "ConsumerLag", "warning", LONG,
         "max by (@cluster, consumergroup) (logctl_consumergroup_lag_seconds{@exporter})",
-        "> 300 and on (cluster, consumergroup) "
-        "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0) "
+        f"> on (cluster, consumergroup) group_left () ({_ALLOWED_DELAY} "
+        "or 300 * group by (cluster, consumergroup) (logctl_consumergroup_lag_seconds{@exporter})) "
+        f"and on (cluster, consumergroup) ({_ALLOWED_DELAY} "
+        "or kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0) "
         f"{_UNLESS_GROUP_OK}",
         "Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind",
         _GROUP_LAG,

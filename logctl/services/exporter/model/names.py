@@ -60,6 +60,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
         _GROUP_TOPIC,
         "Partitions whose lag in seconds is an estimate; absent if there are none.",
     ),
+    "logctl_consumergroup_allowed_delay_seconds": (
+        _GROUP,
+        "The delay that is declared on the exporter's machine; it replaces the 5 minutes of LogctlConsumerLag.",
+    ),
     "logctl_consumergroup_partitions_without_timestamp": (
         _GROUP_TOPIC,
         "Partitions whose oldest unread record has no timestamp, or one in the future; absent if there are none.",

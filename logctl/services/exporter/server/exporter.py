@@ -19,7 +19,13 @@ from logctl.services.exporter.server.cluster_families import (
     size_families,
     topic_families,
 )
-from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families, topic_lags
+from logctl.services.exporter.server.group_families import (
+    delay_family,
+    lag_families,
+    member_families,
+    time_lag_families,
+    topic_lags,
+)
 from logctl.services.exporter.server.group_offsets import GroupCommits
 from logctl.services.exporter.server.health import TimedHealth
 from logctl.services.exporter.server.reading import ClusterReading
@@ -49,6 +55,7 @@ class ClusterExporter:
         if reading.metadata is not None:
             fetched_bytes = sampled_total_bytes(reading.metadata.cluster_id)
             found.append(family("logctl_exporter_fetched_bytes_total").add(fetched_bytes))
+            found.append(delay_family(reading.metadata.cluster_id))
             found += broker_families(reading.metadata) + self._topic_families
             found += offset_families(reading.topics, reading.ends, lines)
         if reading.commits is not None:

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from itertools import groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
+from logctl.admin.groups.lag.declared import DELAYS
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.client.admin.group_kinds import Group
+from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family
@@ -47,6 +50,14 @@ def member_families(groups: Mapping[str, Group]) -> list[Family]:
             counts = Counter(one.client_id if one.client_id in named else OTHER_CLIENTS for one in group.members)
             clients.rows += [((name, client_id), count) for client_id, count in sorted(counts.items())]
     return [members, states, clients]
+
+
+def delay_family(cluster_id: str | None) -> Family:
+    delays = family("logctl_consumergroup_allowed_delay_seconds")
+    with suppress(LogctlError):  # a file that cannot be read allows no delay
+        for name, delay in sorted(DELAYS.read(cluster_id).items()):
+            delays.add(delay.delay_ms / 1000, name)
+    return delays
 
 
 def lag_families(topics: Iterable[TopicLag], lines: PartitionLines) -> list[Family]:

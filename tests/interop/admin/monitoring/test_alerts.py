@@ -122,6 +122,7 @@ def flushes(seconds):
 DEAD_LETTERS = 'e1,e2 logctl_sharegroup_dead_letter_topic_usable consumergroup="jobs", topic="dlq.jobs"'
 EXPIRING = 'e1,e2 logctl_consumergroup_expiry_seconds consumergroup="old", topic="t"'
 LOST = 'e1,e2 logctl_consumergroup_lost_records consumergroup="old", topic="t"'
+ALLOWED_DELAY = 'e1,e2 logctl_consumergroup_allowed_delay_seconds consumergroup="billing"'
 GROWING = 'e1,e2 logctl_consumergroup_progress consumergroup="jobs", progress="lag-growing"'
 FAULTS = [
     ("NodeDown", {"n2 up": "0"} | READ_ERRORS),
@@ -150,6 +151,7 @@ FAULTS = [
     ("ProduceRequestsFailing", requests("produce", "0+6")),
     ("FetchRequestsFailing", requests("fetch", "0+6")),
     ("TierUploadStalled", {"n1 logctl_tier_backlog_bytes": "2048"}),
+    ("ConsumerLag", lagging("billing", "61") | {ALLOWED_DELAY: "60"}),
     ("ConsumerLag", lagging("billing", "301")),
     ("ConsumerLag", {'e1,e2 kafka_consumergroup_lag_sum consumergroup="old", topic="t"': "40+1"}),
     ("ConsumerLag", lagging("jobs", "301") | verdict("falling-behind")),
@@ -184,6 +186,7 @@ HARMLESS = [
     {},
     WITHOUT_NODES,
     verdict("stopped"),
+    lagging("billing", "899") | {ALLOWED_DELAY: "900"},
     verdict("ok") | {DEAD_LETTERS: "1"} | lagging("jobs", "9000"),
     APACHE_CONTROLLER | WITHOUT_EXPORTERS,
     NO_CONTROLLER,  # the scraped nodes are cut off, and the exporter reaches an Apache controller
