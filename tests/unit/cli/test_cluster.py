@@ -185,3 +185,12 @@ def test_groups_that_cannot_be_read_make_health_incomplete(scripted: ScriptedClu
     done = logctl(scripted, "cluster", "health", "-o", "json")
     assert (done.code, document(done)["complete"]) == (code, False)
     assert "Not all consumer groups were checked" in done.out
+
+
+def test_an_allowed_delay_is_set_listed_and_removed(scripted: ScriptedCluster) -> None:
+    scripted.answer("ListGroups", lambda request, version: ListGroupsResponse())
+    assert [logctl(scripted, "group", "delay", "set", *words).code for words in (("a*", "1h"), ("a", "0s"))] == [2, 2]
+    assert "no group is named 'archive' yet" in logctl(scripted, "group", "delay", "set", "archive", "20m").err
+    listed = document(logctl(scripted, "group", "delay", "list", "arch*", "-o", "json"))
+    assert listed["delays"] == [{"name": "archive", "delay_ms": 1_200_000, "reason": ""}]
+    assert [logctl(scripted, "group", "delay", "unset", "archive").code for _ in range(2)] == [0, 1]

@@ -343,3 +343,22 @@ def test_a_new_worst_cause_takes_the_selection(monkeypatch):
         assert app.current_row == STALLED
     finally:
         dash.stop()
+
+
+def test_unread_groups_are_neither_healthy_nor_recovering(store):
+    unread = plain_cause("other", "info", "Not all consumer groups were checked", "")
+    put_health(store, causes=[unread | {"name": "other cluster unread consumer groups"}])
+    assert "UNCHECKED" in header(store)
+    put_health(store, causes=[STALLED | {"unchecked_since_ms": 1}])
+    assert "ATTENTION (unchecked)  Group fraud is stalled" in header(store)
+    put_health(store)
+    recovering = STALLED | {"state": "recovering", "is_note": False, "is_unchecked": True}
+    store.reading(HEALTH.name).value.facts["incidents"] = [recovering]
+    assert "UNCHECKED" in header(store)
+
+
+def test_a_slow_round_after_quick_rounds_is_not_silence(store, clock):
+    for took_s in (12.0, 0.1, 0.1):
+        store.put(Reading(HEALTH.name, ReadItems(()), store.now_s(), took_s=took_s))
+    clock.now_s += HEALTH.interval_s + 12
+    assert not store.is_stale(HEALTH)

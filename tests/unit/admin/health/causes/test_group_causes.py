@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 
 import pytest
@@ -20,17 +21,21 @@ from support.fakes.cluster_views import (
 )
 
 from logctl.admin.groups.dead_letters import DeadLetterTopic
+from logctl.admin.groups.lag.alerts import worst_first
 from logctl.admin.groups.lag.measure import GroupLag, ShareState
+from logctl.admin.groups.offset_expiry import OffsetExpiry
 from logctl.admin.groups.streams_status import TopologyStatus
 from logctl.admin.health.causes.backlogs import UnassignedGroups
 from logctl.admin.health.causes.diagnosis import causes_of
-from logctl.admin.health.causes.evidence import EmergencyLimits, Evidence, RetentionRules
+from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.health.causes.listing import HEALTH, health_item
+from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
 from logctl.admin.health.monitor import HealthReport
 from logctl.client.admin.group_kinds import NOWHERE, Group
 from logctl.client.admin.share_windows import GivenUp, ReportedWindow
+from logctl.common.errors import DeadlineExceeded
 
 
 def test_a_stalled_group_leads_to_its_record():
@@ -86,11 +91,17 @@ def test_a_group_name_stays_one_argument():
         (backlog(None, rates=(None, None)), []),
         (backlog("falling-behind", rates=(3.0, 4.0)), [("warning", "Group fraud is falling behind")]),
         (backlog("unsubscribed", start=5100), [("info", "Group fraud is unsubscribed from orders")]),
-        (backlog("behind", rates=(3.0, 4.0)), [("info", "Group fraud stays behind")]),
+        (backlog("behind", rates=(3.0, 4.0)), [("warning", "Group fraud stays behind")]),
         (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
         (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
         (backlog("stalled", progress="rebalancing"), [("warning", "Group fraud keeps rebalancing")]),
-        (backlog("stopped"), []),
+        (backlog("stopped"), [("warning", "Group fraud does not read 1 partition")]),
+        (backlog("ok", member=None, progress="delayed"), []),
+        (backlog("behind", progress="overdue"), [("warning", "Group fraud exceeds its allowed delay")]),
+        (
+            backlog("stopped", member=None, rates=(0.0, 0.0), progress="overdue"),
+            [("warning", "Group fraud exceeds its allowed delay")],
+        ),
         (backlog("behind", start=5100), [("critical", "Group fraud has lost unread records")]),
     ],
 )
@@ -150,8 +161,8 @@ def test_many_warnings_are_merged_only_in_the_text():
 
 
 def test_many_notes_are_merged():
-    groups = [backlog("behind", name=f"g{number}") for number in range(12)]
-    assert titles(backlogs=groups)[4:] == ["Group g4 stays behind", "7 more groups fall behind"]
+    groups = [backlog(None, progress="overdue", name=f"g{number}") for number in range(12)]
+    assert titles(backlogs=groups)[4:] == ["Group g4 may be stalled", "7 more groups may be stalled"]
 
 
 @pytest.mark.parametrize("word", [None, "behind"])
@@ -250,3 +261,71 @@ def test_the_unread_sum_names_the_partitions_without_an_offset():
     unstarted = stopped.partitions[0][0]._replace(partition=2, committed=None, start=0, end=800, log_end=800)
     [cause] = causes(backlogs=[stopped._replace(unmeasured=(unstarted,))])
     assert "at least 1,000 records unread, plus 800 records in partitions without an offset" in cause["detail"]
+
+
+def with_entry(group, **fields):
+    return group._replace(partitions=tuple((entry._replace(**fields), verdict) for entry, verdict in group.partitions))
+
+
+def health_lines(found):
+    return HEALTH.nested.headline(health_item(HealthReport(SOUND, []), [], found)).splitlines()
+
+
+def test_every_stalled_group_is_named_the_worst_first_and_retired_groups_take_one_line():
+    stuck = [with_entry(backlog("stalled", name=f"app{n:02}"), end=6000 + n) for n in range(50)]
+    retired = [backlog("stopped", name=f"old{n}", member=None, rates=(0.0, 0.0)) for n in range(100)]
+    lines = health_lines(causes(backlogs=retired + stuck))
+    assert list(dict.fromkeys(re.findall(r"app\d+", " ".join(lines)))) == [group.group for group in reversed(stuck)]
+    assert [line for line in lines if "no members" in line] == [
+        "info: 100 groups have no members: old0, old1, old2, old3, old4 and 95 more"
+    ]
+
+
+def test_the_summary_lists_retired_groups_after_all_faults():
+    expected = [("stalled", 1, 4), ("stopped", 0, 4), ("behind", 1, 4), ("stopped", 0, 0), ("ok", 1, 4)]
+    groups = [
+        {"diagnosis": word, "member_count": count, "produce_rate": rate, "total_lag": 9}
+        for word, count, rate in expected
+    ]
+    assert sorted(groups[::-1], key=worst_first) == groups
+
+
+@pytest.mark.parametrize("word", ["stalled", "stopped"])
+def test_a_job_that_missed_a_partition_is_not_called_stopped(word):
+    group = with_entry(backlog(word, member=None), committed=None)._replace(is_committing=True)
+    assert titles(backlogs=[group]) == ["Group fraud does not read 1 partition"]
+
+
+def test_a_warning_stays_until_its_group_is_checked_again():
+    unread = {GROUPS: DeadlineExceeded("no answer")}
+    assert "is partly unchecked" in health_lines(causes(unread=unread))[0]
+    found = causes(backlogs=[backlog("stalled", blames_record=True)])
+    for evidence in ({"unread": unread}, {"unread": unread}, {"backlogs": [backlog(None, progress="overdue")]}):
+        found = causes(previous_causes=found, **evidence)
+        assert (found[-1]["title"], found[-1]["unchecked_since_ms"]) == ("Group fraud is stalled (unchecked)", NOW_MS)
+        assert not any(remedy["change"] for remedy in found[-1]["remedies"])
+    assert titles(previous_causes=found) == []
+    assert titles(previous_causes=found, unread=unread, checked_groups={"fraud"}) == [
+        "Not all consumer groups were checked"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("stopped_h", "age_h", "is_muted", "expected"),
+    [
+        (100, 99, True, []),
+        (150, 149, False, [("warning", "Group fraud will lose its offsets")]),
+        (150, 151, False, [("info", "Group fraud will lose its offsets")]),
+        (150, 151, True, [("warning", "Group fraud will lose its offsets")]),
+        (None, 150, True, [("warning", "Group fraud may lose its offsets")]),
+        (None, 900, True, []),
+    ],
+)
+def test_the_expiry_of_offsets_is_announced(stopped_h, age_h, is_muted, expected):
+    mute = Mute("group-stopped group fraud", NOW_MS + 1)
+    found = causes(
+        backlogs=[backlog("stopped", member=None, rates=(0.0, 0.0), age_ms=age_h * HOUR_MS)],
+        offset_expiries={"fraud": OffsetExpiry(168 * HOUR_MS, stopped_h and NOW_MS - stopped_h * HOUR_MS)},
+        mutes={mute.name: mute} if is_muted else {},
+    )
+    assert [(cause["severity"], cause["title"]) for cause in found if cause["kind"] != "group-stopped"] == expected
