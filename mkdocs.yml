@@ -39,6 +39,7 @@ nav:
           - guides/acls.md
           - guides/compaction.md
           - guides/lag.md
+          - guides/history.md
       - Automation:
           - guides/playbooks.md
           - guides/python.md

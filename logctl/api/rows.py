@@ -38,6 +38,8 @@ from logctl.admin.streams.listing import ListedApplication
 from logctl.admin.tier.listing import ListedTier
 from logctl.admin.tier.restore_listing import TopicInStore
 from logctl.admin.tier.verify_listing import VerifiedTier
+from logctl.admin.timeline.listing import GroupPoint
+from logctl.admin.timeline.listing import TopicPoint
 from logctl.admin.topics.listing import DescribedTopic
 from logctl.admin.topics.listing import ListedTopic
 from logctl.admin.topics.listing import SizedTopic
@@ -94,6 +96,7 @@ __all__ = [
     "ExplainedAccess",
     "ExplainedLimit",
     "FeatureItem",
+    "GroupPoint",
     "HangingTransaction",
     "Health",
     "HeldReplica",
@@ -145,6 +148,7 @@ __all__ = [
     "ShownPlan",
     "SizedTopic",
     "TopicInStore",
+    "TopicPoint",
     "TranslatedOffset",
     "VerifiedCopy",
     "VerifiedTier",

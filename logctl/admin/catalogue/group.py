@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
+from logctl.admin.catalogue.history_arguments import Since, Step, Until
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, read
 from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy, ToDatetime, ToLatest, ToOffset
 from logctl.admin.changes.arguments import Argument
@@ -25,6 +26,7 @@ from logctl.admin.groups.listing import (
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
+from logctl.admin.timeline.listing import GROUP_HISTORY
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
@@ -340,6 +342,38 @@ def lag(
         patience_s=patience_s,
         batch_jobs=batch_jobs,
     )
+
+
+@read(GROUP_HISTORY, example="billing\nbilling --since 6h --until 4h --step 1m -o csv")
+def history(
+    session: Session,
+    group: Group,
+    *,
+    since: Since = None,
+    until: Until = None,
+    step: Step = None,
+    topic: Annotated[tuple[str, ...], Argument("Count only this topic of the group.", "TOPIC")] = (),
+    max_bytes: Annotated[str, Argument("Read at most this much of __consumer_offsets.", "SIZE")] = "12MiB",
+) -> View:
+    """Show a group's lag, writes and reads over time, and when it stopped or rebalanced.
+
+    A terminal gets charts; a pipe and -o wide get a table. The figures come from the cluster's own logs, so nothing has
+    to run beforehand. What the cluster no longer knows is a gap with its reason.
+
+    Details:
+    Writes are counted by the records' timestamps, and reads by the group's commits. Lag, reads and events need the
+    right to read __consumer_offsets. Times are in UTC.
+    """
+    from logctl.admin.timeline.history import group_history
+    from logctl.admin.timeline.period import parse_period
+    from logctl.admin.timeline.views import history_view
+    from logctl.common.amounts import size_bytes
+
+    period, limit = parse_period(since, until, step), size_bytes(max_bytes) or 0
+    if not 1 << 10 <= limit <= 1 << 30:
+        raise UsageError(f"--max-bytes {max_bytes} is not a size from 1KiB to 1GiB", "write a size such as 100MiB")
+    past = group_history(session.cluster, group, period, session.deadline, topic, int(limit))
+    return history_view(past, session.cluster.cluster_id, group)
 
 
 @read(PEEKED, example="billing -n 3")

@@ -36,7 +36,7 @@ APIS_OF_ACTION: Final = {
 _OTHER_COMMANDS: Final = {
     "Produce": ("record produce", "record perf"),
     "Fetch": ("record consume", "record verify", "group peek"),
-    "ListOffsets": ("group lag", "group reset"),
+    "ListOffsets": ("group lag", "group reset", "group history", "topic history"),
     "Metadata": ("topic list", "node list", "cluster info"),
     "OffsetCommit": ("group reset", "group clone-offsets"),
     "OffsetFetch": ("group lag", "group describe"),

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
+from logctl.admin.catalogue.history_arguments import Since, Step, Until
 from logctl.admin.catalogue.move_arguments import PER_BROKER, Allow, PerBroker, Places, Throttle, ThrottleOrDefault
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.catalogue.topic_arguments import (
@@ -20,6 +21,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import Nested, View
+from logctl.admin.timeline.listing import TOPIC_HISTORY
 from logctl.admin.topics.listing import (
     BY_BROKER,
     BYTES_IN,
@@ -242,6 +244,28 @@ def size(
         return view._replace(columns=(*SIZED.columns, *added)) if added else view
 
     return look
+
+
+@read(TOPIC_HISTORY, example="orders\norders --since 7d --step 1h -o csv")
+def history(
+    session: Session,
+    topic: Annotated[str, Argument("The topic's name.", "TOPIC")],
+    *,
+    since: Since = None,
+    until: Until = None,
+    step: Step = None,
+) -> View:
+    """Show how many records a second were written to a topic over time.
+
+    A terminal gets a chart; a pipe and -o wide get a table. The figures come from the records' timestamps, so nothing
+    has to run beforehand. What the cluster no longer knows is a gap with its reason. Times are in UTC.
+    """
+    from logctl.admin.timeline.history import topic_history
+    from logctl.admin.timeline.period import parse_period
+    from logctl.admin.timeline.views import history_view
+
+    period = parse_period(since, until, step)
+    return history_view(topic_history(session.cluster, [topic], period, session.deadline), session.cluster.cluster_id)
 
 
 def _selection(

@@ -10,6 +10,8 @@ from logctl.admin.listings.columns import Column
 from logctl.common.errors import LogctlError
 
 ReadOutcome = Literal["ok", "failed", "pending", "differs"]
+Picture = Callable[[int, int, bool], Iterable[Iterable[tuple[str, str]]]]
+"""Takes a width, a height and whether only ASCII can be shown. Returns rows of texts, each with its role."""
 
 
 class Nested(NamedTuple):
@@ -70,7 +72,8 @@ class View(NamedTuple):
     registered read, of which the shell makes `code`. `observed`: the data behind the items, for further figures.
     `empty`: the note in place of a listing without items, where "no" and the noun would mislead. `lines`: a text that
     is printed in place of a table. `footnotes`: notes that follow a table. `reported_errors`: errors
-    that the items already describe; they make the document incomplete, and leave the exit code to `outcome`."""
+    that the items already describe; they make the document incomplete, and leave the exit code to `outcome`.
+    `picture`: what a terminal shows in place of the plain table and its footnotes."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -86,6 +89,7 @@ class View(NamedTuple):
     lines: Sequence[str] | None = None
     footnotes: Sequence[str] = ()
     reported_errors: Mapping[str, LogctlError] = MappingProxyType({})
+    picture: Picture | None = None
 
     def document(self) -> dict[str, Any]:
         return {

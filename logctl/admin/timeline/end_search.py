@@ -19,10 +19,9 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.reading import all_together, one_reading
 from logctl.client.routing import Cluster
+from logctl.common.durations import CLOCK_SKEW_MS
 from logctl.common.errors import LogctlError
 
-CLOCK_SKEW_MS: Final = 60_000
-"""A timestamp lies in the future if it is further ahead of this machine's clock."""
 _SECOND_WAVE_STRIDE: Final = 8
 _REQUESTS_AT_ONCE: Final = 64
 _SEARCHES_AT_ONCE: Final = 5000

@@ -114,9 +114,10 @@ class OffsetsScan:
         for runs in (self._read, self._uncompacted):
             runs.append(_Run(self.end, self.end, since_ms if self.end else 0, since_ms))
 
-    def unread_below(self, offset: int) -> int:
-        """Return the lowest offset from which everything up to `offset` was read."""
-        return next((run.start for run in _joined(self._read) if run.start <= offset <= run.stop), offset)
+    def read_around(self, offset: int) -> range:
+        """Return the consecutive offsets that were read on both sides of `offset`."""
+        around = (range(run.start, run.stop) for run in _joined(self._read) if run.start <= offset <= run.stop)
+        return next(around, range(offset, offset))
 
     def group_records(self) -> Iterator[GroupRecord]:
         """Yield the groups' records as they took effect: those of a transaction at its commit marker."""

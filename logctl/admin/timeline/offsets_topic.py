@@ -38,6 +38,7 @@ from logctl.wire.primitives import MalformedMessage
 _FETCH: Final = FetchOptions(max_bytes=16 << 20, partition_bytes=4 << 20)
 _SPARE_BYTES: Final = 2048
 _SIZE_MARGIN: Final = 1.1
+_PORTIONS: Final = 32
 _ATTEMPTS: Final = 3
 _RANGES_AT_ONCE: Final = 32
 _DEFAULT_INTERVAL_MS: Final = 5000
@@ -93,7 +94,7 @@ def read_group_logs(
 
 def _relevance(log: GroupLog) -> tuple[int, bool, int]:
     """Rank the partitions that may hold a group: the newest record decides, or else the least that was read."""
-    newest_ms = max((events[-1].at_ms for events in (log.changes, *log.commits.values()) if events), default=0)
+    newest_ms = max((events[-1][0] for events in (log.changes, *log.commits.values()) if events), default=0)
     return newest_ms, not log.reaches_present, log.spans[-1][0] if log.spans else 0
 
 
@@ -120,7 +121,7 @@ def searched_groups(homes: Mapping[TopicPartition, set[str]], read: Collection[T
 def open_scans(
     cluster: Cluster, homes: Mapping[TopicPartition, set[str]], since_ms: int | None, deadline: Deadline
 ) -> tuple[Scans, dict[TopicPartition, int]]:
-    """Return an empty scan of each partition that reports its offsets, and the offsets at `since_ms` that were found."""
+    """Return an empty scan of each partition that reports its offsets, and the offsets found for `since_ms`."""
     times_ms = [] if since_ms is None else [since_ms]
     offsets, answers = together(
         cluster,
@@ -189,24 +190,30 @@ def _read_older(
 ) -> None:
     """Read from `start` up to the newest records, or else windows before the times."""
 
-    def fetch(offsets: range) -> None:
-        fetch_ranges(cluster, {at: scan}, {at: offsets}, deadline, max_bytes)
+    def fetch(offsets: range, limit_bytes: int = max_bytes) -> None:
+        fetch_ranges(cluster, {at: scan}, {at: offsets}, deadline, limit_bytes)
 
-    stop = scan.unread_below(scan.end)
+    stop = scan.read_around(scan.end).start
+    while stop - start > _affordable(scan, max_bytes):  # a compacted beginning has far fewer records than offsets
+        portion = max_bytes // _PORTIONS
+        fetch(range(start, stop), min(max_bytes, scan.fetched_bytes + portion))
+        before, start = start, scan.read_around(start).stop
+        if (start - before) * scan.record_bytes <= 2 * portion:
+            break
     if stop - start > _affordable(scan, max_bytes):
         window_ms = _window_ms(scan.logs({}, 0, 0).values())
         bounds_ms = sorted({*times_ms, *(at_ms - window_ms for at_ms in times_ms)})
         answers = zip(bounds_ms, search_times(cluster, [at], bounds_ms, deadline)[at], strict=True)
         offsets = {at_ms: stop if spot.offset < 0 else spot.offset for at_ms, spot in answers if spot}
         windows = [
-            range(max(scan.first, offsets[at_ms - window_ms] - 1), min(stop, offsets[at_ms] + 1))
+            range(max(start, offsets[at_ms - window_ms] - 1), min(stop, offsets[at_ms] + 1))
             for at_ms in times_ms
             if at_ms in offsets and at_ms - window_ms in offsets
         ]
         chosen = choose_ranges([window for window in windows if window], _affordable(scan, max_bytes))
         for index in range(0, len(chosen), _RANGES_AT_ONCE):
             all_together(cluster, (partial(fetch, offsets) for offsets in chosen[index : index + _RANGES_AT_ONCE]))
-        stop = scan.unread_below(scan.end)
+        stop = scan.read_around(scan.end).start
     fetch(range(max(start, stop - _affordable(scan, max_bytes)), stop))
 
 
@@ -255,7 +262,7 @@ def _look_back(
     """Read backwards from `start` until each partition with a commit also has a commit before `since_ms`. The last
     attempt reads from the first offset, since a compacted log has far fewer records than offsets."""
     for count in (*_LOOK_BACK_RECORDS, None):
-        stop, affordable = scan.unread_below(start), _affordable(scan, max_bytes)
+        stop, affordable = scan.read_around(start).start, _affordable(scan, max_bytes)
         if stop <= scan.first or not affordable:
             return
         first_ms: dict[object, int] = {}

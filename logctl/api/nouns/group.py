@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal
 from logctl.api.commands import Commands
 from logctl.api.plans import Plan
 from logctl.api.results import Rows
-from logctl.api.values import OMITTED, Duration, File, Names, Time
+from logctl.api.values import OMITTED, Duration, File, Names, Size, Time
 
 if TYPE_CHECKING:
     from logctl.api import rows
@@ -122,6 +122,31 @@ class GroupCommands(Commands):
                 partitions.
         """
         return self._read("group lag", locals())
+
+    def history(
+        self,
+        group: str,
+        *,
+        since: Duration | None = None,
+        until: Time | None = None,
+        step: Duration | None = None,
+        topic: Names = OMITTED,
+        max_bytes: Size = "12MiB",
+    ) -> Rows[rows.GroupPoint]:
+        """Show a group's lag, writes and reads over time, and when it stopped or rebalanced.
+
+        Returns the rows of `logctl group history`.
+
+        Args:
+            group: The group's name.
+            since: Begin this long ago, such as 6h, or at a time, such as 2026-01-31T12:00Z. Default: 1h before the end,
+                or less for a younger topic or group.
+            until: End this long ago, or at a time. Default: now.
+            step: The time between two points. Default: a round duration, for at most 120 steps.
+            topic: Count only this topic of the group.
+            max_bytes: Read at most this much of __consumer_offsets.
+        """
+        return self._read("group history", locals())
 
     def peek(
         self,

@@ -97,6 +97,27 @@ class TopicCommands(Commands):
         """
         return self._read("topic size", locals())
 
+    def history(
+        self,
+        topic: str,
+        *,
+        since: Duration | None = None,
+        until: Time | None = None,
+        step: Duration | None = None,
+    ) -> Rows[rows.TopicPoint]:
+        """Show how many records a second were written to a topic over time.
+
+        Returns the rows of `logctl topic history`.
+
+        Args:
+            topic: The topic's name.
+            since: Begin this long ago, such as 6h, or at a time, such as 2026-01-31T12:00Z. Default: 1h before the end,
+                or less for a younger topic or group.
+            until: End this long ago, or at a time. Default: now.
+            step: The time between two points. Default: a round duration, for at most 120 steps.
+        """
+        return self._read("topic history", locals())
+
     def create(
         self,
         topics: Names,

@@ -63,6 +63,11 @@ def lay_out(view: View, layout: Layout) -> None:
         for piece in _json_pieces(view.document()):
             write_data(piece)
         return
+    if view.picture and layout == Layout() and sys.stdout.isatty():
+        from logctl.cli.shell.pictures import picture_text
+
+        write(picture_text(view.picture))
+        return
     left_out: dict[str, None] = {}
     nested = view.nested
     if nested is None or layout.form not in (Format.TABLE, Format.WIDE):

@@ -1,0 +1,142 @@
+"""The events in a group's history: when it stopped, resumed, was rewound and rebalanced."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import groupby, pairwise
+from statistics import median_low
+from typing import Final, NamedTuple
+
+from logctl.admin.listings.units import duration_text
+from logctl.admin.timeline.group_log import GroupLog, covers
+from logctl.admin.timeline.timeline import UNKNOWN, Timeline
+from logctl.admin.timeline.words import EventKind
+from logctl.admin.wording import counted, listed
+from logctl.client.positions import TopicPartition
+
+_MIN_STOP_MS: Final = 10_000
+_STOP_INTERVALS: Final = 2.5
+_DEFAULT_INTERVAL_MS: Final = 5000
+_TOGETHER_MS: Final = 5000
+
+
+class GroupEvent(NamedTuple):
+    at_ms: int
+    kind: EventKind
+    detail: str
+
+
+class PartitionEvent(NamedTuple):
+    """`extent`: the offsets of a rewind, or the milliseconds of a stop. Unless `is_exact`, the event may be older."""
+
+    at_ms: int
+    place: TopicPartition
+    extent: int
+    is_exact: bool
+
+
+def group_events(log: GroupLog, timeline: Timeline) -> list[GroupEvent]:
+    """Return the events in the order of time. The timeline has seconds since 1970, and its period begins at the second
+    sample."""
+    times_ms = [round(sample.at_s * 1000) for sample in timeline.samples]
+    places, interval_ms = timeline.places, _commit_interval_ms(log)
+    stops, resumptions = [], []
+    for index in range(len(places)):
+        for stop, resumption in _stops(log, timeline, index, times_ms):
+            if stop.extent >= max(_MIN_STOP_MS, _STOP_INTERVALS * interval_ms):
+                stops.append(stop)
+                resumptions += [resumption] if resumption else []
+    advances_ms = sorted(at_ms for place in places for at_ms in _advances_ms(log, place))
+
+    def is_near(first_ms: int, at_ms: int) -> bool:
+        return at_ms - first_ms <= _TOGETHER_MS + interval_ms
+
+    def is_same_stop(first_ms: int, at_ms: int) -> bool:
+        return bisect_right(advances_ms, first_ms + _TOGETHER_MS + interval_ms) >= bisect_right(advances_ms, at_ms)
+
+    events = [
+        *_rebalances(log),
+        *(_event("stopped", parts, len(places)) for parts in _merged(stops, is_same_stop)),
+        *(_event("resumed", parts, len(places)) for parts in _merged(resumptions, is_near)),
+        *(_event("rewound", parts, len(places)) for parts in _merged(rewinds(log, places), is_near)),
+    ]
+    return sorted(event for event in events if times_ms[1] <= event.at_ms <= times_ms[-1])
+
+
+def rewinds(log: GroupLog, places: Iterable[TopicPartition]) -> Iterator[PartitionEvent]:
+    """Yield each commit that moved a position back."""
+    for place in places:
+        for earlier, later in pairwise(log.commits.get(place, ())):
+            if later.offset < earlier.offset:
+                is_exact = covers(log.read_spans or log.spans, earlier.at_ms, later.at_ms)
+                yield PartitionEvent(later.at_ms, place, earlier.offset - later.offset, is_exact)
+
+
+def _commit_interval_ms(log: GroupLog) -> int:
+    """Return the usual time between two commits of the group's busiest partition."""
+    pauses_ms = ([b.at_ms - a.at_ms for a, b in pairwise(commits)] for commits in log.commits.values())
+    return min((median_low(pauses) for pauses in pauses_ms if len(pauses) > 1), default=_DEFAULT_INTERVAL_MS)
+
+
+def _advances_ms(log: GroupLog, place: TopicPartition) -> list[int]:
+    """Return the times of the first commit, and of the commits that moved the position forward."""
+    commits = log.commits.get(place, ())
+    return [commit.at_ms for n, commit in enumerate(commits) if not n or commit.offset > commits[n - 1].offset]
+
+
+def _stops(
+    log: GroupLog, timeline: Timeline, index: int, times_ms: Sequence[int]
+) -> Iterator[tuple[PartitionEvent, PartitionEvent | None]]:
+    """Yield each time that a partition's position was known to rest before unread records, and its next advance."""
+    place, samples = timeline.places[index], timeline.samples
+    advances_ms, spans = _advances_ms(log, place), log.read_spans or log.spans
+    waiting = [n for n, sample in enumerate(samples) if UNKNOWN < sample.committed[index] < sample.ends[index]]
+    for advance, same in groupby(waiting, key=lambda n: bisect_right(advances_ms, times_ms[n])):
+        numbers = list(same)
+        first, last_ms = numbers[0], times_ms[numbers[-1]]
+        next_ms = advances_ms[advance] if advance < len(advances_ms) else None
+        is_end_exact = next_ms is not None and covers(spans, last_ms, next_ms)
+        waited_ms = (next_ms if next_ms and is_end_exact else last_ms) - times_ms[first]
+        has_just_moved = first and advance and advances_ms[advance - 1] > times_ms[first - 1]
+        from_ms = advances_ms[advance - 1] if has_just_moved else times_ms[first]
+        is_exact = from_ms > times_ms[1] and UNKNOWN not in (
+            samples[first - 1].committed[index],
+            samples[first - 1].ends[index],
+        )
+        if (next_ms or times_ms[-1]) >= times_ms[1]:
+            stop = PartitionEvent(max(from_ms, times_ms[1]), place, waited_ms, is_exact)
+            stopped_ms = next_ms - from_ms if next_ms and is_exact and is_end_exact else 0
+            yield stop, PartitionEvent(next_ms, place, stopped_ms, is_end_exact) if next_ms else None
+
+
+def _merged(events: Iterable[PartitionEvent], belongs: Callable[[int, int], bool]) -> list[list[PartitionEvent]]:
+    """Group the events. `belongs` gets the time of a group's first event and the time of the next event."""
+    merged: list[list[PartitionEvent]] = []
+    for event in sorted(events):
+        if not merged or not belongs(merged[-1][0].at_ms, event.at_ms):
+            merged.append([])
+        merged[-1].append(event)
+    return merged
+
+
+def _event(kind: EventKind, parts: Sequence[PartitionEvent], partitions: int) -> GroupEvent:
+    places = sorted({part.place for part in parts})
+    where = "all partitions" if len(places) == partitions > 1 else listed(f"{topic}:{n}" for topic, n in places)
+    if kind == "rewound":
+        detail = f"by {counted(sum(part.extent for part in parts), 'record')} in {where}"
+    elif kind == "stopped":
+        detail = f"with unread records in {where}"
+    else:
+        stopped_ms = max(part.extent for part in parts)
+        detail = f"in {where}" + (f", after {duration_text(stopped_ms)}" if stopped_ms else "")
+    return GroupEvent(parts[0].at_ms, kind, detail if parts[0].is_exact else f"{detail} (at this time or earlier)")
+
+
+def _rebalances(log: GroupLog) -> Iterator[GroupEvent]:
+    for number, (at_ms, members) in enumerate(log.changes):
+        parts = [counted(len(members), "member") if members else "no member remains"]
+        if members and number and covers(log.spans, (before := log.changes[number - 1]).at_ms, at_ms):
+            moves = {"joined": members - before.members, "left": before.members - members}
+            parts += (f"{len(ids)} {verb}" for verb, ids in moves.items() if ids)
+        yield GroupEvent(at_ms, "rebalanced", ", ".join(parts))

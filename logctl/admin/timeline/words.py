@@ -1,0 +1,43 @@
+"""The kinds of events in a history, and the reasons for its gaps with their remedies."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+EventKind = Literal["stopped", "resumed", "rewound", "rebalanced"]
+GapReason = Literal[
+    "no-offset", "offsets-compacted", "offsets-unreadable", "read-limit", "share-group",
+    "records-deleted", "records-compacted", "timestamps", "no-answer",
+]  # fmt: skip
+
+EXPLANATIONS: Final[dict[GapReason, tuple[str, str | None]]] = {
+    "no-offset": ("the group had no committed offset", None),
+    "offsets-compacted": (
+        "compaction has removed the commits",
+        "to keep later commits longer, raise min.compaction.lag.ms of __consumer_offsets; "
+        "that costs disk space, and coordinators load for longer",
+    ),
+    "offsets-unreadable": (
+        "the commits in __consumer_offsets cannot be read",
+        "ask for the right to read __consumer_offsets; hosted clusters may hide that topic",
+    ),
+    "read-limit": (
+        "the group's partition of __consumer_offsets is too busy to be read whole",
+        "choose a shorter period with --since and --until, or raise --max-bytes",
+    ),
+    "share-group": (
+        "a share group commits no offsets",
+        "record its lag with `logctl metrics run` and Prometheus",
+    ),
+    "records-deleted": ("retention or a trim has deleted the records", "a longer retention keeps a longer history"),
+    "records-compacted": (
+        "compaction has removed records of the topic",
+        "a higher min.compaction.lag.ms of the topic keeps a longer history",
+    ),
+    "timestamps": (
+        "the records' timestamps are not their times of writing, as after a backfill or with a wrong clock",
+        "with message.timestamp.type=LogAppendTime, the broker sets the timestamps of new records",
+    ),
+    "no-answer": ("a broker did not answer in time", "run `logctl cluster health`, or raise --timeout"),
+}
+"""The sentence and the remedy for each reason."""

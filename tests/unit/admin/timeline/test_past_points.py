@@ -1,0 +1,107 @@
+"""The ends, points, events and periods of a history."""
+
+import pytest
+
+from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
+from logctl.admin.timeline.past_commits import fill_quiet_partitions, position_at
+from logctl.admin.timeline.past_ends import Probe, SearchedPartition
+from logctl.admin.timeline.period import Period, parse_period
+from logctl.admin.timeline.points import history_of
+from logctl.client.admin.partition_offsets import OffsetAndTimestamp
+from logctl.common.errors import UsageError
+
+A, B = ("orders", 0), ("orders", 1)
+MINUTE = 60_000
+TIMES = range(100 * MINUTE, 105 * MINUTE, MINUTE)
+
+
+def ends_of(minutes, first=0, committed=(-1,) * 5):
+    """Return the ends at minutes 100 to 104 of a partition with these timestamps; None is a compacted record."""
+    stamps = {n: int(minute * MINUTE) for n, minute in enumerate(minutes) if n >= first and minute}
+    found = (next(((n, ms) for n, ms in stamps.items() if ms >= at_ms), (-1, -1)) for at_ms in TIMES)
+    past = SearchedPartition(first, len(minutes), TIMES, [OffsetAndTimestamp(*pair, 0) for pair in found], committed)
+    return past.ends({offset: Probe(stamps.get(offset)) for offset in past.wanted_probes()}, TIMES[-1])
+
+
+@pytest.mark.parametrize(
+    ("minutes", "ends"),
+    [
+        pytest.param([100.5, 100.6, 103.5], [0, 2, 2, 2, 3], id="pause"),
+        pytest.param([100, 101, 5, 5, 102, 103], [0, 1, 4, 5, 6], id="backfill amid traffic"),
+        pytest.param([100, 5, 5, 103], [0, "timestamps", "timestamps", 3, 4], id="backfill in a pause"),
+        pytest.param([100, 101, 900, 102], [0, 1, *["timestamps"] * 3], id="future"),
+        pytest.param([100, 103.5, 100.5, 102], [0, *["timestamps"] * 3, 4], id="future that has passed"),
+        pytest.param([100, None, None, 102.5], [0, *["records-compacted"] * 2, 4, 4], id="compacted"),
+    ],
+)
+def test_ends_are_checked_against_records(minutes, ends):
+    assert ends_of(minutes) == ends
+
+
+def test_deleted_records_are_a_gap_until_the_group_had_read_them():
+    assert ends_of([100, 101, 103], 2, [0, 1, 2, 2, 3]) == ["records-deleted", "records-deleted", 2, 2, 3]
+
+
+def test_a_backfill_of_an_idle_topic_is_no_old_lag():
+    assert ends_of([90, 5, 5], committed=[1, 1, 1, 3, 3]) == [*["timestamps"] * 3, 3, 3]
+
+
+def test_a_commit_far_beyond_the_end_shows_a_wrong_clock():
+    assert ends_of([100, 101, 102, 103, 104], committed=[1, 4, 4, 4, 4])[:2] == [1, "timestamps"]
+
+
+def history(commits, spans=((0, 200_000),)):
+    """Return 200 s of a partition that gets a record a second. `commits` has the offsets by second."""
+    log = GroupLog({A: [LoggedCommit(at_s * 1000, offset) for at_s, offset in commits.items()]}, [], spans)
+    times_ms = range(0, 200_001, 10_000)
+    positions = [position_at(log, A, at_ms, log.commits[A][-1].offset) for at_ms in times_ms]
+    return history_of(times_ms, {A: [at_ms // 1000 for at_ms in times_ms]}, {A: positions}, log)
+
+
+WITH_SILENCE = {at_s: at_s for at_s in range(0, 201, 5) if not 55 < at_s < 125}
+
+
+def test_a_stall_has_lag_and_events():
+    past = history(WITH_SILENCE)
+    assert past.points[9] == (100_000, 1, 0, 45, ())
+    assert [event[:2] for event in past.events] == [(55_000, "stopped"), (125_000, "resumed")]
+
+
+def test_commits_that_were_not_read_are_a_gap_and_no_stall():
+    past = history(WITH_SILENCE, [(0, 55_000), (125_000, 200_000)])
+    assert (past.events, past.gaps) == ([], [(60_000, 120_000, "read-limit")])
+    assert {(point.lag, point.commit_rate) for point in past.points} == {(0, 1), (None, None)}
+
+
+def test_a_group_that_commits_rarely_has_not_stopped():
+    assert history({at_s: at_s for at_s in range(0, 201, 60)}).events == []
+
+
+def test_a_rewind_is_an_event_and_no_negative_rate():
+    past = history({at_s: at_s - 50 * (at_s >= 95) for at_s in range(0, 201, 5)})
+    assert past.events == [(95_000, "rewound", "by 45 records in orders:0")]
+    assert past.points[9].commit_rate == 0.5
+
+
+@pytest.mark.parametrize(("next_offset", "position"), [(8, 7), (3, "read-limit")])
+def test_a_quiet_partition_is_left_out_unless_it_lags_later(next_offset, position):
+    log = GroupLog({A: [LoggedCommit(5, 1)], B: [LoggedCommit(30, next_offset)]}, [], [(5, 40)])
+    committed = {A: [1, 1], B: ["read-limit"] * 2}
+    fill_quiet_partitions(log, [10, 20], committed, {A: [1, 2], B: [7, 7]}, {A: 1, B: 8})
+    assert committed[B] == [position] * 2
+
+
+def test_the_default_period_fits_the_age_and_the_partitions():
+    now = TIMES[0]
+    assert Period().times_ms(now, 12)[1:] == range(now - 60 * MINUTE, now + 1, 30_000)
+    assert Period().times_ms(now, 12, now - 5 * MINUTE)[1:] == range(now - 330_000, now + 1, 5000)
+    assert Period().times_ms(now, 5000).step == 5 * MINUTE
+
+
+@pytest.mark.parametrize(
+    "options",
+    [("1h", "2h", None), ("7d", None, "1s"), ("1m", None, "1h"), (None, "2999-01-01", None), ("soon", None, None)],
+)
+def test_a_period_that_makes_no_sense_is_refused(options):
+    with pytest.raises(UsageError):
+        parse_period(*options)
