@@ -1,24 +1,26 @@
 """The lines of many series that differ only in their last label, a partition's number.
 
-The lines of a topic are one format string that is kept from scrape to scrape. Filling it costs a tenth of rendering
-the rows of a `Family`; as bytes it is filled twice as quickly as text.
+The numbers of a topic fill one short format string, and the name and the other labels are then put before each line.
+That costs a tenth of rendering the rows of a `Family`; as bytes it is twice as quick as text.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final
 
 from logctl.common.metrics.exposition import Family, LabelValues, encoded, label_text
 
 _KEPT_SCRAPES: Final = 8
+_LINE_START: Final = b"^"
 
-_Key = tuple[str, LabelValues, range | tuple[int, ...]]
+_Key = tuple[tuple[str, ...], LabelValues]
 
 
 class PartitionLines:
     def __init__(self) -> None:
-        self._formats: dict[_Key, bytes] = {}
+        self._labels: dict[_Key, bytes] = {}
         self._earlier: dict[_Key, bytes] = {}
         self._scrapes = 0
 
@@ -28,29 +30,26 @@ class PartitionLines:
         """Add a series for each partition whose value is not None. `leading`: the values of the other labels. The
         values are finite numbers, and no booleans."""
         if None in values:
-            known = [pair for pair in zip(partitions, values, strict=True) if pair[1] is not None]
-            if known:
-                line = _line_start(family, leading) + b'%d"} %r\n'
-                family.blocks += [line % pair for pair in known]
-            return
-        key = family.name, leading, partitions
-        text = self._formats.get(key)
-        if text is None:
-            text = self._formats[key] = self._earlier.get(key) or _format(_line_start(family, leading), partitions)
-        family.blocks.append(text % tuple(values))
+            partitions = tuple(number for number, value in zip(partitions, values, strict=True) if value is not None)
+            values = [value for value in values if value is not None]
+        key = family.labels, leading
+        labels = self._labels.get(key)
+        if labels is None:
+            labels = self._labels[key] = self._earlier.get(key) or _leading_labels(*key)
+        family.blocks.append((_format(partitions) % tuple(values)).replace(_LINE_START, family.name.encode() + labels))
 
     def forget_unused(self) -> None:
-        """Call once for each scrape, so that the formats of deleted topics and groups are dropped."""
+        """Call once for each scrape, so that the labels of deleted topics and groups are dropped."""
         self._scrapes += 1
         if self._scrapes % _KEPT_SCRAPES == 0:
-            self._earlier, self._formats = self._formats, {}
+            self._earlier, self._labels = self._labels, {}
 
 
-def _format(start: bytes, partitions: Sequence[int]) -> bytes:
-    return b"".join([b'%s%d"} %%r\n' % (start, number) for number in partitions])
+@lru_cache(maxsize=1024)
+def _format(partitions: range | tuple[int, ...]) -> bytes:
+    return b"".join([b'%s%d"} %%r\n' % (_LINE_START, number) for number in partitions])
 
 
-def _line_start(family: Family, leading: LabelValues) -> bytes:
-    """Up to the partition's number, as a part of a format string."""
-    start = family.name + label_text(family.labels, (*leading, "")).removesuffix('"}')
-    return encoded(start).replace(b"%", b"%%")
+def _leading_labels(names: tuple[str, ...], leading: LabelValues) -> bytes:
+    """Return the labels up to the partition's number."""
+    return encoded(label_text(names, (*leading, "")).removesuffix('"}'))
