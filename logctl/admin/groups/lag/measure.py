@@ -110,6 +110,8 @@ class PartitionLag(NamedTuple):
         if self.committed is None or self.start is None:
             return 0
         deleted = self.start - self.committed
+        if deleted <= 0:
+            return self.skipped
         if self.reported is not None and self.log_end is not None:
             deleted = min(deleted, self.reported - (self.log_end - self.start))
         return max(self.skipped, deleted)
@@ -130,7 +132,7 @@ class PartitionLag(NamedTuple):
             return self.reported
         if self.committed is None or self.end is None:
             return None
-        return 0 if self.read_all else max(0, self.end - self.committed)
+        return 0 if self.end <= self.committed or self.read_all else self.end - self.committed
 
 
 class GroupLag(NamedTuple):
@@ -157,4 +159,4 @@ class GroupLag(NamedTuple):
 
     @property
     def held_back(self) -> int:
-        return sum(entry.held_back for entry in self.partitions)
+        return sum(entry.held_back for entry in self.partitions if entry.end != entry.log_end)

@@ -12,7 +12,7 @@ from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.model import JudgedGroup, LagModel
 from logctl.admin.groups.lag.past import complete_histories
 from logctl.admin.groups.lag.probes import ClusterProbes
-from logctl.admin.groups.lag.quotas import QuotaTracker
+from logctl.admin.groups.lag.quotas import QuotaTracker, under_quota
 from logctl.admin.groups.lag.reading import lag_of_groups, times_for, with_transactions
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
@@ -109,7 +109,7 @@ class LagMonitor:
         if self._model.has_rates(running) and at_s >= self._next_probe_s:
             quotas = probes.consumer_quotas()
             self._has_quotas, self._next_probe_s = bool(quotas), at_s + min(_PROBE_EVERY_S, self.looks)
-            self._quotas.add(at_s, [self._model.judge(lag) for lag in running if quotas], quotas, probes)
+            self._quotas.add(at_s, [self._model.judge(lag) for lag in under_quota(running, quotas)], quotas, probes)
 
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""

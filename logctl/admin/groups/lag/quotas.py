@@ -19,6 +19,8 @@ from logctl.admin.groups.lag.probes import CONSUMER_RATE, ClusterProbes
 from logctl.admin.groups.lag.verdict import LagVerdict
 
 if TYPE_CHECKING:
+    from logctl.admin.groups.lag.measure import GroupLag
+    from logctl.admin.quotas.explanations import AppliedLimit
     from logctl.admin.quotas.quotas import Quota
 
 _REACHED: Final = 0.7
@@ -49,17 +51,16 @@ class QuotaTracker:
         )
         by_name = {judged.found.group.name: judged for judged in groups}
         for client_id, by_group in _byte_rates(groups).items():
-            from logctl.admin.quotas.explanations import explain, names_of
+            from logctl.admin.quotas.explanations import names_of
             from logctl.admin.quotas.quotas import limit_text
 
-            names = names_of(None, client_id, None)
-            if not (limits := next(kind.limits for kind in explain(quotas, names, {}) if kind.key == CONSUMER_RATE)):
+            if not (limits := _limits(quotas, client_id)):
                 continue
             subject, limit = limits[0]
             rate = sum(max(pair) for rates in by_group.values() for pair in rates)
             if rate < _REACHED * limit and not any(_is_slow(by_name[name].verdict) for name in by_group):
                 continue
-            used = probes.quota_usage(names)
+            used = probes.quota_usage(names_of(None, client_id, None))
             if not (used and used.pause_ms) and (used.rate if used else rate) < _REACHED * limit:
                 continue
             finding = _Finding(f"{CONSUMER_RATE} {limit_text(CONSUMER_RATE, limit)} of {subject.phrase}", at_s, at_s)
@@ -84,6 +85,22 @@ class QuotaTracker:
         elif exceeded:
             judged = judged._replace(partitions=tuple(map(_awaited, judged.partitions)))
         return judged._replace(quota=self._reached[name].quota) if _is_slow(judged.verdict) else judged
+
+
+def under_quota(lags: Sequence[GroupLag], quotas: Sequence[Quota]) -> list[GroupLag]:
+    """Return the groups that have a member to whose client id a quota applies."""
+    client_ids = {member.client_id for lag in lags for member in lag.group.members}
+    limited = {client_id for client_id in client_ids if quotas and _limits(quotas, client_id)}
+    return [lag for lag in lags if any(member.client_id in limited for member in lag.group.members)]
+
+
+def _limits(quotas: Sequence[Quota], client_id: str) -> Sequence[AppliedLimit]:
+    """Return the limits of a client's reads, the effective limit first."""
+    from logctl.admin.quotas.explanations import explain, names_of
+
+    return next(
+        kind.limits for kind in explain(quotas, names_of(None, client_id, None), {}) if kind.key == CONSUMER_RATE
+    )
 
 
 def _byte_rates(groups: Sequence[JudgedGroup]) -> dict[str, dict[str, list[tuple[float, float]]]]:

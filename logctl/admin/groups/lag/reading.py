@@ -210,11 +210,16 @@ def consumer_lag(
 def with_losses_checked(coordinators: Coordinators, lags: list[GroupLag], deadline: Deadline) -> list[GroupLag]:
     """Fetch the commits of running groups again if they lie before a partition's start, which is read later. An
     application may delete records as soon as it has committed them."""
-    lags = [_without_repartition_purges(lag) if lag.group.members else lag for lag in lags]
-    running = (lag for lag in lags if lag.group.members and lag.group.kind != SHARE)
-    groups = {lag.group.name: lag.group for lag in running if any(entry.lost for entry in lag.partitions)}
+    lags = [_without_repartition_purges(lag) if _is_losing(lag) else lag for lag in lags]
+    groups = {lag.group.name: lag.group for lag in lags if lag.group.kind != SHARE and _is_losing(lag)}
     positions = positions_of(coordinators, groups, {}, deadline) if groups else {}
     return [_without_purged(lag, positions[lag.group.name]) if lag.group.name in positions else lag for lag in lags]
+
+
+def _is_losing(lag: GroupLag) -> bool:
+    return bool(lag.group.members) and any(
+        row.lost for row in lag.partitions if (row.committed or 0) < (row.start or 0)
+    )
 
 
 def _without_repartition_purges(lag: GroupLag) -> GroupLag:

@@ -68,14 +68,14 @@ def lag_families(topics: Iterable[TopicLag], lines: PartitionLines) -> list[Fami
     held_back = family("logctl_consumergroup_held_back_records")
     for labels, rows, partitions, lags in topics:
         committed = [row.committed or 0 for row in rows]
-        held = sum([row.held_back for row in rows if row.end != row.log_end])
-        values = lags if all(row.end == row.log_end for row in rows) else list(map(_uncommitted_lag, rows))
+        held = [row.held_back for row in rows if row.end != row.log_end]
+        values = list(map(_uncommitted_lag, rows)) if held else lags
         lines.add(offsets, labels, partitions, committed)
         lines.add(records, labels, partitions, values)
         offset_sums.add(sum(committed), *labels)
         if None not in values:
             sums.add(sum(filter(None, values)), *labels)
-            held_back.add(held, *labels)
+            held_back.add(sum(held), *labels)
     return [offsets, offset_sums, records, sums, held_back]
 
 

@@ -21,6 +21,8 @@ def verdict_families(
     catch_up, quotas = family("logctl_consumergroup_catch_up_seconds"), family("logctl_consumergroup_quota_limited")
     unstarted = family("logctl_consumergroup_partitions_without_commit")
     lost = family("logctl_consumergroup_lost_records")
+    uncommitted: Counter[tuple[str, str]] = Counter()
+    deleted: Counter[tuple[str, str]] = Counter()
     for lag, verdict, partitions, quota in groups:
         name = lag.group.name
         if verdict.word:
@@ -29,14 +31,13 @@ def verdict_families(
             progress.add(1, name, verdict.progress)
         catch_up.add(verdict.catch_up_s and round(verdict.catch_up_s, 3), name)
         quotas.add(1 if quota else None, name)
-        for topic, count in Counter(entry.topic for entry in filter(is_unstarted, lag.partitions)).items():
-            unstarted.add(count, name, topic)
-        deleted: Counter[str] = Counter()
         for entry, of_partition in zip(lag.partitions, partitions, strict=True):
+            if entry.committed is None and is_unstarted(entry):
+                uncommitted[name, entry.topic] += 1
             if of_partition.word == "expired":
-                deleted[entry.topic] += entry.lost
-        for topic, count in deleted.items():
-            lost.add(count, name, topic)
+                deleted[name, entry.topic] += entry.lost
+    unstarted.rows += uncommitted.items()
+    lost.rows += deleted.items()
     return [verdicts, progress, catch_up, quotas, unstarted, lost, _expiry_family(groups, retention, now_ms)]
 
 
