@@ -108,9 +108,11 @@ def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: flo
     age_s = verdict.still_s if entry.oldest_ms is None else (now_ms - entry.oldest_ms) / 1000
     allowed = f"the allowed delay of {duration_text(allowed_s * 1000)}"
     if age_s > allowed_s:
+        reason = f"the oldest unread record has waited for {duration_text(age_s * 1000)}, longer than {allowed}"
+        if verdict.word == "stopped" and verdict.progress is None:
+            return verdict._replace(reason=f"{verdict.reason}; {reason}", progress="overdue")
         if verdict.word not in ("ok", None, "behind"):
             return verdict
-        reason = f"the oldest unread record has waited for {duration_text(age_s * 1000)}, longer than {allowed}"
         return verdict._replace(word="behind", reason=reason, progress="overdue", is_pending=False, is_confirmed=True)
     if age_s and verdict.word in (None, "behind", "falling-behind", "stalled", "stopped"):
         reason = f"the unread records are within {allowed}"
