@@ -66,7 +66,7 @@ def _enclosing_macros(tokens: Sequence[str], position: int) -> Iterator[tuple[st
     """Yield the variable and the list of each macro around the position, the outermost first."""
     for at in range(2, position):
         if tokens[at] in MACROS and tokens[at - 1] == "." and closing(tokens, at + 1) > position:
-            openings = (before for before in range(at) if closing(tokens, before) > at)
+            openings = (before for before in range(at) if tokens[before] in "([{" and closing(tokens, before) > at)
             operands, _ = split_at(tokens[max(openings, default=-1) + 1 : at - 1], ("&&", "||", "!", ",", "?", ":"))
             is_operand = not split_at(operands[-1], ("+", "-", "*", "/", "%", "in", "==", "!=", "<", "<=", ">", ">="))[
                 1
