@@ -64,6 +64,7 @@ class Habits:
         self.pattern: CommitPattern | None = None
         self.absence_s = 0.0
         self._waits_s: deque[float] = deque(maxlen=_WAITS_KEPT)
+        self._longest_wait_s = 0.0
         self._long_waits: dict[TopicPartition, list[_Duration]] = {}
         self._pauses: deque[_Duration] = deque(maxlen=_LONG_WAITS_KEPT)
         self._prompt: set[TopicPartition] = set()
@@ -80,9 +81,7 @@ class Habits:
     @property
     def interval_s(self) -> float:
         """Return how long the group takes to commit a record. A single stall does not count as an interval."""
-        patience_s = patience_for(median_low(self._waits_s) if len(self._waits_s) > 1 else 0.0)
-        longest_s = max((wait_s for wait_s in self._waits_s if wait_s < patience_s), default=0.0)
-        return min(MAX_PATIENCE_S / 2, max(USUAL_INTERVAL_S, longest_s, self.logged_interval_s or 0.0))
+        return min(MAX_PATIENCE_S / 2, max(USUAL_INTERVAL_S, self._longest_wait_s, self.logged_interval_s or 0.0))
 
     def rhythm_s(self, place: TopicPartition, now_s: float, pauses_whole: bool) -> float:
         """Return the longest wait that a partition has had twice, or that it has had without any short wait. While its
@@ -116,6 +115,8 @@ class Habits:
     def add_waits(self, at_s: float, waits_s: dict[TopicPartition, float], partial: set[TopicPartition]) -> None:
         """Note how long these positions had stood before they moved. `partial`: the waits whose start is unknown."""
         self._waits_s.append(min(waits_s.values()))
+        patience_s = patience_for(median_low(self._waits_s) if len(self._waits_s) > 1 else 0.0)
+        self._longest_wait_s = max((wait_s for wait_s in self._waits_s if wait_s < patience_s), default=0.0)
         for place, wait_s in waits_s.items():
             if wait_s >= _LONG_WAIT_S:
                 waits = [*self._long_waits.get(place, ()), _Duration(at_s, wait_s)]

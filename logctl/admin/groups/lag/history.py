@@ -92,6 +92,8 @@ class GroupHistory:
         """When a trend last had to start again, because offsets could not be read."""
         self.rebalances = Rebalances()
         self.habits = Habits()
+        self._changed_s = -math.inf
+        """The time of the last sample in which the group was not idle."""
         self.has_past = False
         self.watched_since_s = math.inf
         """The time of the first sample that was not rebuilt from the past."""
@@ -119,6 +121,12 @@ class GroupHistory:
     def allowance_s(self) -> float:
         """Return the age up to which the intervals of commits and samples explain an unread record."""
         return 1.5 * self.habits.interval_s + self._step_s + SLACK_S
+
+    @property
+    def is_idle(self) -> bool:
+        """Return whether nothing has been unread or changed for so long that the group's rates are 0."""
+        idle_s = self.samples[-1].at_s - self._changed_s
+        return idle_s > (0 if self._changed_s <= self.samples[0].at_s else patience_for(self.allowance_s))
 
     @property
     def has_backlog(self) -> bool:
@@ -165,8 +173,12 @@ class GroupHistory:
         return min(1.0, max(0.0, 1 - (last_ms - first_ms) / 1000 / (last_s - first_s)))
 
     def add(self, at_s: float, lag: GroupLag) -> None:
-        earlier, is_first = self.lag, not self.samples
+        earlier, places, is_first = self.lag, self.timeline.places, not self.samples
         self._step_s = at_s - self.samples[-1].at_s if self.samples else 0.0
+        if not (is_first or self.standstills or self._is_unsettled) and lag == earlier:
+            self._repeat_sample(at_s)
+            return
+        self._changed_s = at_s
         if self.outage or (self.is_interrupted and self._step_s > _SHORT_GAP_S):
             self.samples.clear()
             self._step_s, self.gap_s = 0.0, at_s
@@ -180,7 +192,7 @@ class GroupHistory:
                 if entry.committed and entry.end is not None:
                     self.habits.add_commit(entry.end - entry.committed)
         else:
-            self._follow_moves(at_s, earlier)
+            self._follow_moves(at_s, earlier, places)
             self._add_losses(at_s)
         last = self.samples[-1]
         is_held = bool(self.standstills) and self.samples[-2:][0].committed == last.committed
@@ -198,6 +210,19 @@ class GroupHistory:
             self._follow_runs(at_s)
             self.memberless_moves, self.rewinds, self.started_s = 0, {}, at_s
         thin(self.samples, max(HISTORY_S, 4 * self.habits.interval_s))
+
+    @property
+    def _is_unsettled(self) -> bool:
+        """Return whether time alone can change what is kept of a group without unread records."""
+        is_timed = self.rewinds or self.held_since or self.first_ends or self._losses or not self.rebalances.is_calm
+        return bool(is_timed or self.outage or self.is_interrupted or self.gap_s == self.samples[-1].at_s)
+
+    def _repeat_sample(self, at_s: float) -> None:
+        """Extend the history of an idle group, which most groups of a shared cluster are at any time."""
+        self.samples.append(self.samples[-1]._replace(at_s=at_s))
+        if self.lag.group.members:
+            self.members_seen_s = at_s
+        thin(self.samples, HISTORY_S)
 
     def _follow_runs(self, at_s: float) -> None:
         """Note that the group has got its first member or lost its last. A job's run moves positions, and is not much
@@ -226,10 +251,9 @@ class GroupHistory:
         is_rebalancing = bool(group.members) and group.is_rebalancing
         self.timeline.add([entry[:2] for entry in rows], OffsetSample(at_s, committed, ends, written, is_rebalancing))
 
-    def _follow_moves(self, at_s: float, earlier: GroupLag) -> None:
+    def _follow_moves(self, at_s: float, earlier: GroupLag, places: Sequence[TopicPartition]) -> None:
         """End the standstills of the positions that have moved, and add the time since the last sample to the rest."""
-        before = {entry[:2]: entry for entry in earlier.partitions}
-        oldest_s: dict[str | None, float] = {}  # by consumer, the age of the oldest record that it has just committed
+        before = dict(zip(places, earlier.partitions, strict=True))
         moves, standing = [], []
         for index, (place, entry) in enumerate(zip(self.timeline.places, self.lag.partitions, strict=True)):
             old = before.get(place)
@@ -244,21 +268,32 @@ class GroupHistory:
             if offset is not None and entry.committed < offset:
                 self._add_rewind(place, offset, entry.committed)
                 continue
-            moves.append(_Move(index, old or entry, entry, standstill))
-            self._note_jump(index, old or entry, entry)
+            moves.append(_Move(index, old or entry._replace(committed=None), entry, standstill))
+            if offset is not None and offset < (entry.start or 0):
+                self._note_jump(index, old or entry, entry)
             self._add_record_time(at_s, entry)
-            age_s = self.timeline.age_s(
-                index, self.first_ends.get(place, entry.start or 0) if offset is None else offset
-            )
-            age_s = math.inf if offset is None and entry.committed <= self.first_ends.get(place, -1) else age_s
-            oldest_s[consumer_of(entry)] = max(age_s, oldest_s.get(consumer_of(entry), 0.0))
         if moves:
             self._moved_s = at_s
             self._learn_waits(moves, bool(earlier.group.members))
             self._learn_steps(moves)
-        if None in oldest_s and not self.lag.group.is_rebalancing:
+        if not all(move.entry.member for move in moves) and not self.lag.group.is_rebalancing:
             self.memberless_moves += 1
-        self._extend(standing, oldest_s)
+        if standing:
+            self._extend(standing, self._oldest_committed_s(moves))
+
+    def _oldest_committed_s(self, moves: Sequence[_Move]) -> dict[str | None, float]:
+        """Return, by consumer, the age of the oldest record that the consumer has just committed."""
+        oldest_s: dict[str | None, float] = {}
+        for column, old, entry, _ in moves:
+            first_end = self.first_ends.get(entry[:2])
+            if old.committed is not None:
+                age_s = self.timeline.age_s(column, old.committed)
+            elif first_end is None:
+                age_s = self.timeline.age_s(column, entry.start or 0)
+            else:
+                age_s = self.timeline.age_s(column, first_end) if (entry.committed or 0) > first_end else math.inf
+            oldest_s[consumer_of(entry)] = max(age_s, oldest_s.get(consumer_of(entry), 0.0))
+        return oldest_s
 
     def _add_rewind(self, place: TopicPartition, from_offset: int, to_offset: int) -> None:
         earlier, at_s = self.rewinds.get(place), self.samples[-1].at_s
@@ -361,6 +396,8 @@ class GroupHistory:
         members = self.lag.group.members
         joining = members[0] if len(members) == 1 else None  # a crash loop is seldom seen with an assignment
         for place, entry in zip(self.timeline.places, self.lag.partitions, strict=True):
+            if entry.committed == entry.end == entry.log_end is not None:
+                continue
             unread = entry.lag or 0
             if entry.committed is None:
                 first_end = self.first_ends.get(place, entry.end if entry.member or not members else None)

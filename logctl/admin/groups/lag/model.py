@@ -37,6 +37,7 @@ class LagModel:
         self._shares = ShareHistory(self.limits.patience_s, self.limits.trend_s)
         self._looks = self.now_ms = 0
         self.histories: dict[str, GroupHistory] = {}
+        self._idle: dict[str, JudgedGroup] = {}
         self.allowed_delays: Mapping[str, float] = {}
         """In seconds, as operators have declared them for groups."""
 
@@ -54,6 +55,8 @@ class LagModel:
         for name, history in absent.items():
             if at_s - history.samples[-1].at_s < HISTORY_S:
                 history.is_interrupted, self.histories[name] = True, history
+        idle = (name for name in self._idle if name in self.histories and self.histories[name].is_idle)
+        self._idle = {name: self._idle[name] for name in idle}
 
     def has_rates(self, lags: Sequence[GroupLag]) -> bool:
         """Return whether any of these groups has more than its first sample."""
@@ -73,6 +76,15 @@ class LagModel:
     def judge(self, lag: GroupLag, is_batch_job: bool = False, is_watcher: bool = False) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample. `is_batch_job`: the operator has declared the group's
         times without members as usual. `is_watcher`: further samples will follow."""
+        name = lag.group.name
+        history = self.histories.get(name)
+        if not (history and history.is_idle):
+            return self._judged(lag, is_batch_job, is_watcher)
+        if name not in self._idle:
+            self._idle[name] = self._judged(lag, is_batch_job, is_watcher)
+        return self._idle[name]
+
+    def _judged(self, lag: GroupLag, is_batch_job: bool, is_watcher: bool) -> JudgedGroup:
         if is_unready(lag.group):
             return _judged_unready(lag)
         if lag.group.kind == SHARE:

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import cached_property
 from itertools import pairwise
+from operator import ge, itemgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.history import GroupHistory, consumer_of
-from logctl.admin.groups.lag.trend import LagPoint, SlowWord, latest_until, slow_word
+from logctl.admin.groups.lag.trend import SLACK_S, LagPoint, SlowWord, latest_until, slow_word
 from logctl.admin.timeline.timeline import UNKNOWN, OffsetSample
 from logctl.client.positions import TopicPartition
 
@@ -82,7 +83,8 @@ class Paces:
     def _pace(self, indexes: Sequence[int]) -> Pace:
         """Return the pace of the consumer of these partitions. Commits come in steps, so their rate is taken from one
         commit to another where the samples show two."""
-        points, samples = _points(self._history.samples, indexes), self._samples_by_time
+        samples = self._samples_by_time
+        points = _points(list(samples.values()), indexes)
         moves = [later for earlier, later in pairwise(points) if later.committed > earlier.committed]
         first, last = latest_until(points, self._at_s - max(_RATES_S, self._interval_s)), points[-1]
         begin, end = first, last
@@ -95,16 +97,29 @@ class Paces:
             reads_s = logged_s if reads_s < 2.5 * logged_s else reads_s  # a single commit holds the work of an interval
         write_rate = (last.end - first.end) / (last.at_s - first.at_s)
         gain = (end.committed - begin.committed) / reads_s - write_rate
-        was_slow = any(self._rows[index][:2] in self._history.slow for index in indexes)
-        of_run = [point for point in points if point.at_s >= self._history.started_s]
-        slow = slow_word(of_run, self._trend_s, was_slow) if moves and self._has_backlog(indexes) else None
+        slow = None
+        if moves and not self._is_prompt and self._has_backlog(indexes):
+            was_slow = any(self._rows[index][:2] in self._history.slow for index in indexes)
+            slow = slow_word(
+                [point for point in points if point.at_s >= self._history.started_s], self._trend_s, was_slow
+            )
         reads, writes = (samples[begin.at_s], samples[end.at_s]), (samples[first.at_s], samples[last.at_s])
         lag = sum(self._rows[index].lag or 0 for index in indexes)
         return Pace(reads, reads_s, writes, lag, gain, bool(moves), slow, write_rate)
 
     @cached_property
     def _samples_by_time(self) -> dict[float, OffsetSample]:
-        return {sample.at_s: sample for sample in self._history.samples}
+        """Return the samples that the paces need. A prompt group has no trend, and its rates need few samples."""
+        samples, since_s = self._history.samples, self._at_s - max(_RATES_S, self._interval_s) - 2 * self._allowance_s
+        first_s = latest_until(samples[:-1], since_s).at_s if self._is_prompt else samples[0].at_s
+        return {sample.at_s: sample for sample in samples if sample.at_s >= first_s}
+
+    @cached_property
+    def _is_prompt(self) -> bool:
+        """Return whether the group has committed all records that were waiting before the last sample."""
+        samples = self._history.samples
+        earlier = latest_until(samples, min(samples[-2].at_s, self._at_s - SLACK_S))
+        return earlier is not samples[0] and all(map(ge, samples[-1].committed, earlier.ends))
 
     def _has_backlog(self, indexes: Sequence[int]) -> bool:
         """Return whether a consumer lags for another reason than a partition that it leaves out."""
@@ -117,10 +132,10 @@ class Paces:
 def _points(samples: Sequence[OffsetSample], indexes: Sequence[int]) -> list[LagPoint]:
     """Return the sums over these partitions, since an offset was last unknown or went back."""
     points: list[LagPoint] = []
-    later = None
+    later, pick = None, itemgetter(*indexes) if len(indexes) > 1 else itemgetter(slice(indexes[0], indexes[0] + 1))
     for sample in reversed(samples):
         if later is None or sample.committed is not later.committed or sample.ends is not later.ends:
-            committed, ends = [sample.committed[index] for index in indexes], [sample.ends[index] for index in indexes]
+            committed, ends = pick(sample.committed), pick(sample.ends)
             sums = sum(committed), sum(ends)
             went_back = points and (sums[0] > points[-1].committed or sums[1] > points[-1].end)
             if went_back or UNKNOWN in committed or UNKNOWN in ends:

@@ -25,6 +25,10 @@ class Rebalances:
         self._states: list[_State] = []
         self._at_s = 0.0
 
+    @property
+    def is_calm(self) -> bool:
+        return not self._states
+
     def add(self, step_s: float, is_rebalancing: bool, is_held: bool) -> None:
         """Add a sample. `is_held`: records were unread since the sample before, and the group committed none."""
         states = self._states

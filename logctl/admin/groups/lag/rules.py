@@ -56,6 +56,7 @@ _RESTART_S: Final = 60.0
 """How long a group in a crash loop may be without members."""
 
 _ALL_READ: Final = LagVerdict("ok", "the group has read all records")
+_IDLE: Final = _ALL_READ._replace(commit_rate=0.0, produce_rate=0.0)
 _KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
 _LEFTOVER: Final = LagVerdict("ok", "the consumer always leaves so few records uncommitted")
 _BETWEEN_REBALANCES: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
@@ -104,6 +105,8 @@ class GroupRules:
     def _verdict(self, index: int, entry: PartitionLag, pace: Pace | None) -> LagVerdict:
         if entry.end is None:
             return _NO_END
+        if entry.committed == entry.end and not (entry.skipped or self._history.rebalances.is_endless):
+            return _ALL_READ
         standstill = self._history.standstills.get(entry[:2])
         if entry.committed is None and (standstill is None or self._group.name.startswith(_CONSOLE_GROUP)):
             return _EMPTY if entry.end == entry.start else _NO_COMMIT
@@ -321,7 +324,9 @@ class GroupRules:
         still_s = standstill.still_s
         is_overdue = still_s > self._allowance_s
         keeps_up = not is_overdue and self._keeps_up(index, entry, standstill)
-        if (not keeps_up or (pace and pace.slow)) and (verdict := self._as_usual(index, entry, pace)):
+        if keeps_up and not (pace and pace.slow) and entry[:2] not in self._paces.slow_before_gap:
+            return _KEEPS_UP
+        if verdict := self._as_usual(index, entry, pace):
             return verdict
         aging = self._history.aging(entry[:2])
         if pace and pace.slow:
@@ -329,8 +334,6 @@ class GroupRules:
         if word := self._paces.slow_before_gap.get(entry[:2]):
             reason = "the consumer was too slow before a gap in the samples, and its lag is still high"
             return LagVerdict(word, reason, never=True, aging=aging)
-        if keeps_up:
-            return _KEEPS_UP
         unread = f"{counted(entry.lag or 0, 'record')} unread"
         if pace and pace.has_moved and not (is_overdue or standstill.is_from_start):
             if pace.gain > 0:
@@ -397,13 +400,14 @@ class GroupRules:
 
     def _with_rates(self, verdict: LagVerdict, index: int, entry: PartitionLag, pace: Pace) -> LagVerdict:
         (begin, end), (first, last) = pace.reads, pace.writes
+        committed, written = end.committed[index] - begin.committed[index], last.written[index] - first.written[index]
+        if verdict is _ALL_READ and not (committed or written):
+            return _IDLE
         is_read = verdict.word not in ("stalled", "stopped") and (self._group.members or self._is_self_assigned)
-        committed = max(0, end.committed[index] - begin.committed[index]) if is_read else 0
-        written = max(0, last.written[index] - first.written[index])
-        verdict = verdict._replace(
-            commit_rate=committed / pace.reads_s, produce_rate=written / (last.at_s - first.at_s)
-        )
-        if entry.lag and verdict.word in ("rewinding", "expired") and not entry.skipped:
+        commit_rate = committed / pace.reads_s if is_read and committed > 0 else 0.0
+        produce_rate = written / (last.at_s - first.at_s) if written > 0 else 0.0
+        verdict = LagVerdict(verdict.word, verdict.reason, commit_rate, produce_rate, *verdict[4:])
+        if verdict.word in ("rewinding", "expired") and entry.lag and not entry.skipped:
             gains = is_read and pace.gain > 0
             return verdict._replace(catch_up_s=pace.lag / pace.gain if gains else None, never=not gains)
         return verdict
