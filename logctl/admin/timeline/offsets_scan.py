@@ -119,6 +119,13 @@ class OffsetsScan:
         around = (range(run.start, run.stop) for run in _joined(self._read) if run.start <= offset <= run.stop)
         return next(around, range(offset, offset))
 
+    def take_written(self, start: int) -> list[GroupRecord]:
+        """Return the records from an offset on, also of open and aborted transactions, and forget all records."""
+        entries, self._entries = self._entries, {}
+        return [
+            entry for offset, entry in sorted(entries.items()) if offset >= start and isinstance(entry, GroupRecord)
+        ]
+
     def group_records(self) -> Iterator[GroupRecord]:
         """Yield the groups' records as they took effect: those of a transaction at its commit marker."""
         pending: dict[int, list[GroupRecord]] = defaultdict(list)

@@ -534,7 +534,7 @@ def test_only_groups_that_are_known_to_be_idle_are_listed_and_deleted(
         for verb in (["list"], ["delete", "-y"]):
             assert f"still needs its offsets: {group.name}" in logctl("group", *verb, group.name, "--idle", "1ms").err
     with monkeypatch.context() as unreadable:
-        unreadable.setattr("logctl.admin.groups.commit_times.OFFSETS_TOPIC", "hidden-offsets")
+        unreadable.setattr("logctl.admin.timeline.offsets_topic.OFFSETS_TOPIC", "hidden-offsets")
         assert idle("1ms", code=4) == []
         logctl("group", "delete", group.name, "--idle", "1ms", "-y", code=1)
     assert "deleted group" in logctl("group", "delete", "--matching", group.name, "--idle", "1ms", "-y").err

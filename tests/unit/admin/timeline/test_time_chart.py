@@ -5,6 +5,9 @@ import random
 import pytest
 
 from logctl.admin.timeline.chart import Line, TimeChart
+from logctl.admin.timeline.points import history_of
+from logctl.admin.timeline.views import history_view
+from logctl.cli.shell.output import Layout, lay_out
 
 
 def drawn(chart, width, height, **options):
@@ -35,3 +38,20 @@ def test_any_figures_fit_their_space_also_in_ascii(seed):
     rows = drawn(TimeChart("T", range(0, count * step_ms, step_ms), lines), width, height, is_ascii=True)
     assert len(rows) <= height
     assert all(len(row) <= width and row.isascii() for row in rows)
+
+
+@pytest.mark.parametrize(("variables", "line"), [({}, "\x1b[35m──"), ({"NO_COLOR": "1", "LC_ALL": "C"}, "0 +--")])
+def test_only_a_terminal_gets_the_charts(variables, line, capsys, monkeypatch):
+    history = history_of([0, 5000, 10_000], {("orders", 0): [0, 10, 20]}, {("orders", 0): [0, 10, 15]}, None)
+    view = history_view(history, None, "billing\x07")
+    lay_out(view, Layout())
+    assert capsys.readouterr().out.split()[:4] == ["TIME", "LAG", "WRITES", "READS"]
+    for name, value in (
+        {"NO_COLOR": "", "LC_ALL": "", "TERM": "xterm", "COLUMNS": "80", "LINES": "24"} | variables
+    ).items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    lay_out(view, Layout())
+    shown = capsys.readouterr().out
+    assert line in shown
+    assert "\x07" not in shown
