@@ -181,6 +181,6 @@ def _read_from(
 ) -> None:
     """Add the records after each of the ascending times to the scan, with an equal share of the bytes for each."""
     for spot in search_times(cluster, [at], times_ms, deadline)[at]:
-        if spot and 0 <= spot.offset < (stop := scan.unread_below(scan.end)):
+        if spot and 0 <= spot.offset < (stop := scan.read_around(scan.end).start):
             limit_bytes = scan.fetched_bytes + max_bytes // len(times_ms)
             fetch_ranges(cluster, {at: scan}, {at: range(spot.offset, stop)}, deadline, limit_bytes)
