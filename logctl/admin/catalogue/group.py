@@ -364,7 +364,7 @@ def history(
     Writes are counted by the records' timestamps, and reads by the group's commits. Lag, reads and events need the
     right to read __consumer_offsets. Times are in UTC.
     """
-    from logctl.admin.timeline.history import group_history
+    from logctl.admin.groups.group_history import group_history
     from logctl.admin.timeline.period import parse_period
     from logctl.admin.timeline.views import history_view
     from logctl.common.amounts import size_bytes

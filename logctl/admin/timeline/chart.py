@@ -126,7 +126,7 @@ def short_number(value: float) -> str:
 
 
 def _draw(grid: list[Row], levels: Sequence[int | None], strokes: str, role: Role) -> None:
-    flat, upright, top_left, top_right, bottom_left, bottom_right = strokes
+    flat, upright, top_left, top_right, bottom_left, bottom_right = tuple(strokes)
     for column, (before, level) in enumerate(zip([None, *levels], levels, strict=False)):
         if level is None:
             continue

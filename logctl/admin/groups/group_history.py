@@ -1,0 +1,94 @@
+"""Reads the history of a group from the cluster: its lag, writes, reads and events."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final
+
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.lag.reading import lag_of_groups
+from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.timeline.history import first_record_ms, known_edges, partition_names, read_ends, with_remarks
+from logctl.admin.timeline.offsets_topic import read_group_logs
+from logctl.admin.timeline.past_commits import (
+    Offsets,
+    begin_ms,
+    fill_quiet_partitions,
+    position_at,
+    unstarted_partitions,
+)
+from logctl.admin.timeline.period import Period
+from logctl.admin.timeline.points import OffsetHistory, history_of
+from logctl.admin.timeline.words import GapReason
+from logctl.admin.wording import listed
+from logctl.client.admin.group_kinds import SHARE
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.reading import one_reading
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError, NotFound
+
+DEFAULT_MAX_BYTES: Final = 12 << 20
+
+
+def group_history(
+    cluster: Cluster,
+    group: str,
+    period: Period,
+    deadline: Deadline,
+    topics: Collection[str] = (),
+    max_bytes: int = DEFAULT_MAX_BYTES,
+) -> OffsetHistory:
+    """Return a group's lag, writes, reads and events, in all its present topics or in `topics`. `max_bytes` limits what
+    is read of the offsets topic. Raises NotFound if there is no such group, or the group reads no such topic."""
+    with one_reading(cluster):
+        lag, failures = _present_lag(cluster, group, topics, deadline)
+        present_ms, rows = now_ms(), {(row.topic, row.partition): row for row in lag.partitions}
+        held = known_edges({place: (row.start, row.log_end) for place, row in rows.items()}, failures)
+        present = {place: rows[place].committed for place in held}
+        first_write_ms = first_record_ms(cluster, held, period, deadline)
+        times_ms = period.times_ms(present_ms, len(held), first_write_ms)
+        members = {group: frozenset(member.member_id for member in lag.group.members)}
+        patience = deadline.at_most(deadline.left_s / 2)
+        log = read_group_logs(cluster, members, times_ms, patience, max_bytes, looks_back=True).get(group)
+        committed: Offsets
+        if log and lag.group.kind != SHARE:
+            times_ms = period.times_ms(present_ms, len(held), max(first_write_ms, begin_ms(log, present)))
+            committed = {at: [position_at(log, at, at_ms, present[at]) for at_ms in times_ms] for at in held}
+        else:
+            reason: GapReason = "share-group" if lag.group.kind == SHARE else "offsets-unreadable"
+            committed = {place: [reason] * len(times_ms) for place in held}
+        for place, offsets in committed.items():
+            if patience.expired:
+                offsets[:] = ["no-answer" if n in ("read-limit", "offsets-unreadable") else n for n in offsets]
+            if times_ms[-1] == present_ms and lag.group.kind != SHARE:
+                offsets[-1] = "no-offset" if (offset := present[place]) is None else offset
+        ends, notes = read_ends(cluster, held, times_ms, committed, present_ms, deadline)
+    if log and (quiet := fill_quiet_partitions(log, times_ms, committed, ends, present)):
+        notes.append(
+            f"the lag leaves out {partition_names(quiet)} at times without writes there, for which no commit was read"
+        )
+    if unstarted := unstarted_partitions(committed, ends):
+        notes.append(f"the lag leaves out {partition_names(unstarted)} while the group had no offset there")
+    return with_remarks(history_of(times_ms, ends, committed, log), notes, failures)
+
+
+def _present_lag(
+    cluster: Cluster, group: str, topics: Collection[str], deadline: Deadline
+) -> tuple[GroupLag, dict[str, LogctlError]]:
+    found = lag_of_groups(
+        cluster, GroupSelection((group,)), deadline, times=False, topics=topics or None, keeps_all=True
+    )
+    found = with_whole_topics(cluster, found, deadline, topics or None)
+    lag: GroupLag | None = next((lag for lag in found.groups if lag.group.name == group), None)
+    unread = sorted(set(topics) - {row.topic for row in lag.partitions}) if lag else []
+    if lag and lag.partitions and not unread:
+        return lag, found.failures
+    if found.failures:
+        raise next(iter(found.failures.values()))
+    if lag is None:
+        raise NotFound(f"group {group} does not exist", "name one group, not a pattern; `logctl group list` lists them")
+    raise NotFound(
+        f"group {group} has neither an offset nor an assignment in {listed(unread) if unread else 'any topic'}",
+        "run `logctl group lag GROUP` to see a group's topics, or `logctl topic history TOPIC` for the writes alone",
+    )
