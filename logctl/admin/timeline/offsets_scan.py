@@ -14,6 +14,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit, MemberChange
+from logctl.client.consuming.message_sets import iter_converted
 from logctl.client.positions import TopicPartition
 from logctl.wire import records
 from logctl.wire.compression import DEFAULT_LIMIT_BYTES
@@ -21,6 +22,7 @@ from logctl.wire.stored.group_metadata import GroupMetadataValue
 
 _HEADER: Final = struct.Struct(">qi4xb4xhi8xqq6xi")
 """Base offset, length, magic, attributes, last offset delta, max timestamp, producer id and record count."""
+_MAGIC_POSITION: Final = 16
 _OFFSET_TYPES: Final = (0, 1)
 _CLASSIC_GROUP_TYPE: Final = 2
 _MEMBER_TYPES: Final = (5, 10, 19)
@@ -79,6 +81,8 @@ class OffsetsScan:
     def add(self, data: bytes, start: int, stop: int) -> int:
         """Take the batches below `stop` of a fetch from `start`, and return the next offset. Raises WireError."""
         self.fetched_bytes += len(data)
+        if len(data) > _MAGIC_POSITION and data[_MAGIC_POSITION] < records.MAGIC:
+            data = b"".join(iter_converted(data))
         position, name_position, size = 0, -1, len(data)
         reached = run_start = start
         first_ms = run_ms = last_ms = 0

@@ -3,6 +3,7 @@
 import random
 
 import pytest
+from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
 from logctl.admin.timeline.offsets_scan import OffsetsScan
 from logctl.admin.timeline.offsets_topic import choose_ranges
@@ -44,6 +45,12 @@ def test_a_transactional_commit_counts_from_its_commit_marker():
         for n, record in enumerate(records)
     ]
     assert log_of(batches, 5).commits == {PLACE: [(40, 2)]}
+
+
+def test_commits_in_an_old_record_format_are_read():
+    builder, record = LegacyRecordBatchBuilder(1, 0, 1000), commit(10, 5)
+    builder.append(0, record.timestamp, record.key, record.value)
+    assert log_of([builder.build()], 1).commits == {PLACE: [(10, 5)]}
 
 
 def test_a_tombstone_ends_a_position():
