@@ -199,7 +199,7 @@ class GroupHistory:
         self.rebalances.add(self._step_s, last.is_rebalancing, is_held)
         if UNKNOWN in last.ends:
             self.gap_s = at_s
-        if lag.group.members and not earlier.group.members:
+        if lag.group.members and not earlier.group.members and set(last.committed) - {UNKNOWN}:
             self._forget_unowned_ends()
         self._follow_standstills(at_s, is_first)
         if lag.group.members:
