@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from threading import Lock
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.client.consuming.aborted import batches_read
 from logctl.client.consuming.fetch_session import FetchCursor, FetchOptions, fetch_once
@@ -156,7 +156,8 @@ def sampled_total_bytes(cluster_id: str | None) -> int:
         return sum(sum(by_topic.values()) for (owner, _), by_topic in _sampled_bytes.items() if owner == cluster_id)
 
 
-def _count(cluster: Cluster, answers: Mapping[TopicPartition, Any]) -> None:
+def count_sampled(cluster: Cluster, answers: Mapping[TopicPartition, PartitionData]) -> None:
+    """Add fetched batches to the sampled bytes, which are not the traffic of consumers."""
     with _sampled_lock:
         for partition, answer in answers.items():
             by_topic = _sampled_bytes.setdefault((cluster.cluster_id, cluster.leaders[partition].node_id), {})
@@ -172,7 +173,7 @@ def _round(
 ) -> dict[TopicPartition, LogctlError]:
     """Ask each leader once; answers what went wrong and may go right in a moment."""
     answers, trouble, _ = fetch_once(cluster, cursors, _FETCH, deadline.at_most(deadline.left_s / 2))
-    _count(cluster, answers)
+    count_sampled(cluster, answers)
     for partition, answer in answers.items():
         sample, code = pending[partition], answer.error_code
         if code:

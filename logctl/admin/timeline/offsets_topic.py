@@ -18,6 +18,7 @@ from functools import partial
 from itertools import pairwise
 from typing import Final
 
+from logctl.admin.records.sample import count_sampled
 from logctl.admin.timeline.end_search import search_times
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.admin.timeline.offsets_scan import OffsetsScan
@@ -157,6 +158,7 @@ def fetch_ranges(
             expected = int((ranges[at].stop - cursor.offset) * scans[at].record_bytes) + _SPARE_BYTES
             cursor.max_bytes = min(expected, _FETCH.partition_bytes, max_bytes - scans[at].fetched_bytes)
         answers, _, has_progress = fetch_once(cluster, pending.values(), _FETCH, deadline)
+        count_sampled(cluster, answers)
         for at, answer in answers.items():
             if deadline.expired or (answer.error_code and may_pass(answer.error_code)):
                 continue
