@@ -71,6 +71,7 @@ def measure(shared: SharedCluster, options: argparse.Namespace) -> None:
         measure_lag(shared, program)
     if options.against:
         print(f"CPU for a scrape: {cpu_s[0] / cpu_s[1]:.2f} times that of {options.against}")
+        print_goal("half the CPU time", cpu_s[0] <= cpu_s[1] / 2)
     if options.peer:
         print(options.peer)
         port, servers = free_port(), [f"--kafka.server={address}" for address in shared.bootstrap.split(",")]
@@ -120,6 +121,7 @@ def measure_lag(shared: SharedCluster, program: list[str]) -> None:
     summary, cost = run(shared, *program, "group", "lag", "--summary")
     ages = [group["time_lag_ms"] for group in summary.get("groups", ()) if group["total_lag"]]
     print(f"{cost}\n  lagging groups with an age: {len(ages) - ages.count(None)} of {len(ages)}")
+    print_goal("all have an age", bool(ages) and None not in ages)
     warned = {group["name"] for group in summary.get("groups", ()) if group["verdict"] not in ("ok", None)}
     print_warnings(shared, warned)
     groups = run(shared, *program, "group", "lag")[0].get("groups", ())
@@ -130,11 +132,19 @@ def measure_lag(shared: SharedCluster, program: list[str]) -> None:
 
 
 def measure_health(shared: SharedCluster, program: list[str]) -> None:
+    began_s = time.monotonic()
     report, cost = run(shared, *program, "cluster", "health")
     causes = [cause for cluster in report.get("clusters", ()) for cause in cluster["causes"]]
     warnings = json.dumps([cause for cause in causes if cause["severity"] in ("warning", "critical")])
     print(cost)
-    print_warnings(shared, set(re.findall(r"team\d+-\w+", warnings)))
+    warned = set(re.findall(r"team\d+-\w+", warnings))
+    print_warnings(shared, warned)
+    is_right = warned & shared.groups_of("stuck", "app") == shared.groups_of("stuck")
+    print_goal("all stuck groups and no healthy group, in 20 s", is_right and time.monotonic() - began_s <= 20)
+
+
+def print_goal(goal: str, is_met: bool) -> None:
+    print(f"  goal, {goal}: {'met' if is_met else 'MISSED'}")
 
 
 def print_warnings(shared: SharedCluster, warned: set[str]) -> None:
@@ -170,6 +180,7 @@ def measure_exporter(shared: SharedCluster, command: list[str], port: int, scrap
     print(f"  a scrape: {cpu_s:.3f} CPU s, {megabytes:.2f} MB read, {lines:,} lines, at most {max(times_s):.1f} s")
     if series(text, "logctl_exporter_up"):
         print(f"  complete scrapes: {complete} of {len(totals)}")
+        print_goal("complete, under 300 MiB", complete == len(totals) and max(map(int, memory)) < 300)
         print_exported_ages(shared, text)
     return cpu_s
 
