@@ -76,8 +76,11 @@ class OffsetsByPartition:
                         held[partition] = end
 
     def at(self, topic: str, partition: int) -> int | None:
-        held = self._by_topic.get(topic, ())
-        return held[partition] if partition < len(held) and held[partition] != _UNKNOWN else None
+        try:
+            offset = self._by_topic[topic][partition]
+        except LookupError:
+            return None
+        return None if offset == _UNKNOWN else offset
 
     def of(self, topic: str) -> list[int | None]:
         """Return a topic's offsets in partition order, up to the last partition whose offset is known."""
