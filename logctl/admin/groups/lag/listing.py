@@ -142,6 +142,9 @@ def time_lag_text(item: Mapping[str, Any]) -> str:
 
 
 TIME_LAG_COLUMN: Final = duration("TIME-LAG", "time_lag_ms")._replace(cell=time_lag_text)
+_ESTIMATE: Final = Column(
+    "TIME-LAG-ESTIMATE", lambda item: "yes" if item.get("time_lag_is_estimate") else None, wide=True
+)
 _VERDICT: Final = Column("VERDICT", state_of, value=lambda item: item["verdict"])
 """CSV keeps the level."""
 _PROGRESS: Final = Column("PROGRESS", lambda item: item.get("progress"), wide=True)
@@ -182,7 +185,7 @@ LAG = Listing(
             plain("TOTAL-LAG", "total_lag"),
             plain("MEMBERS", "member_count"),
         ),
-        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS, _PROGRESS),
+        last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS, _PROGRESS, _ESTIMATE),
         plain_columns=lambda group: _OF_WINDOWS if any(map(figure_texts, group["partitions"])) else None,
     ),
     OfCluster,
@@ -224,6 +227,7 @@ SUMMARY: Final = (
     count("LOST", "lost_records", wide=True),
     plain("QUOTA", "quota", wide=True),
     Column("OFFSETS-EXPIRE", lambda group: time_text(_expiry_ms(group)), value=_expiry_ms, wide=True),
+    _ESTIMATE,
 )
 """Of --summary: a row for each group."""
 

@@ -248,11 +248,12 @@ def _growth(stuck: Sequence[Judged]) -> float:
 
 def _unread_text(evidence: Evidence, backlog: Backlog, stuck: Sequence[Judged]) -> str:
     unread, growth = backlog.unread(stuck), _growth(stuck)
-    oldest_ms = _oldest(stuck)[0].oldest_ms
+    first = _oldest(stuck)[0]
+    oldest_ms, mark = first.oldest_ms, "~" if first.is_age_estimated else ""
     if growth:
         return f"{unread.text} (+{rate_count_text(growth)})"
     oldest = "the oldest at least" if any(entry.share.front_until is not None for entry, _ in stuck) else "the oldest"
-    age = "" if oldest_ms is None else f", {oldest} {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
+    age = "" if oldest_ms is None else f", {oldest} {mark}{duration_text(max(0, evidence.now_ms - oldest_ms))} old"
     return f"{unread.text}{age}"
 
 
