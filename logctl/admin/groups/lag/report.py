@@ -12,6 +12,7 @@ from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.lag.sampling import BRIEF_S, sample_for, sample_until_judged
+from logctl.admin.groups.lag.slow_brokers import BrokerWait
 from logctl.admin.groups.lag.trend import TREND_S
 from logctl.admin.groups.offset_expiry import ExpiryReader
 from logctl.admin.listings.listing import View
@@ -36,10 +37,12 @@ def lag_poller(
     must grow; a part of the span passes before the first commit and after the last."""
     trend_s = min(TREND_S, span_s / 2 if span_s else TREND_S, patience_s or TREND_S)
     monitor = LagMonitor(selection, LagLimits(patience_s, trend_s), topics=topics or None)
-    expiry_reader = ExpiryReader()
+    expiry_reader, broker_wait = ExpiryReader(), BrokerWait()
 
     def look(session: Session) -> View:
         monitor.is_watcher = session.watched
+        if session.watched:
+            broker_wait.connect(session.cluster, session.deadline)
         if topics and not monitor.looks:
             _check_topics(session, topics)
         if span_s is not None and not monitor.looks:
