@@ -185,8 +185,8 @@ def health(
     list every problem, add -o wide or name the checks.
 
     Details:
-    Detecting stalled groups and estimating when a volume will be full need several samples: use --watch. Stalled groups
-    and unevenly loaded brokers are reported, but do not make the cluster unhealthy. The checks `registry` and `connect`
+    Use --watch to estimate when a volume will be full, or to find stalls without reading __consumer_offsets. Stalled
+    groups and uneven brokers are reported, but do not make the cluster unhealthy. The checks `registry` and `connect`
     run if the cluster has such a service, `sql` if it has SQL definitions, `mirror` if it is the target of a mirror,
     and `tier` if it has tiered storage.
 

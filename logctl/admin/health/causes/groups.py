@@ -56,6 +56,9 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
             standing = (
                 _stopped(evidence, backlog) or _overdue(backlog) or _slow(backlog) or _suspected(evidence, backlog)
             )
+        if standing and not backlog.partitions[0][0].is_shared:
+            history = ["group", "history", *positional(backlog.group)]
+            standing["remedies"].append(read_remedy("show the group's history", history))
         expiring = expiring_offsets(evidence, backlog)
         for found in filter(None, (standing, losing, expiring, _redelivering(backlog), _unsubscribed(whole))):
             for advice in hooks(lambda plugin: plugin.group_advice, GroupAdvice):

@@ -65,7 +65,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         f"{len(causes):,} more groups {titles[kind]}",
         listed(map(_group_of, causes), _NAMED_GROUPS) if is_note else "the worst first:",
         hint="" if is_note else "`logctl dash` and -o json show the cause of each group",
-        effects=() if is_note else _group_lines(causes),
+        effects=_group_lines(causes) if not is_note or kind in _DETAILED_KINDS else (),
         remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
         extent=len(causes),
     )

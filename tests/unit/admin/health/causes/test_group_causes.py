@@ -67,7 +67,8 @@ def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
     [cause] = causes(backlogs=[backlog("stalled", blames_record=True, offset=5079)])
     assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
     assert labels(causes(backlogs=[backlog("stalled", blames_record=True, offset=None)])[0]) == [
-        "show the next unread record"
+        "show the next unread record",
+        "show the group's history",
     ]
 
 
@@ -76,7 +77,7 @@ def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
     [backlog("stopped", member=None), backlog(None, progress="overdue"), backlog("stalled", progress="stuck-consumer")],
 )
 def test_no_skip_is_offered_while_the_record_may_be_good(group):
-    assert labels(causes(backlogs=[group])[0]) == ["show the next unread record"]
+    assert labels(causes(backlogs=[group])[0]) == ["show the next unread record", "show the group's history"]
 
 
 def test_a_group_name_stays_one_argument():
@@ -287,7 +288,7 @@ def test_the_summary_lists_retired_groups_after_all_faults():
         {"diagnosis": word, "member_count": count, "produce_rate": rate, "total_lag": 9}
         for word, count, rate in expected
     ]
-    assert sorted(groups[::-1], key=worst_first) == groups
+    assert sorted([*groups[2:], *groups[:2]], key=worst_first) == groups
 
 
 @pytest.mark.parametrize("word", ["stalled", "stopped"])
