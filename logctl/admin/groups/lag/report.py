@@ -9,6 +9,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag.alerts import Alerts, worst_first
 from logctl.admin.groups.lag.listing import LAG, SUMMARY, LaggingGroup, items_of
+from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.monitor import LagMonitor
 from logctl.admin.groups.lag.rules import LagLimits
 from logctl.admin.groups.lag.sampling import BRIEF_S, sample_for, sample_until_judged
@@ -57,12 +58,19 @@ def lag_poller(
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
         if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(monitor, lags):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
-        shown = lags.groups if session.shows_details or not summary else ()
+        shown = _idle_groups(monitor, lags) if session.shows_details or not summary else ()
         expiries = expiry_reader.read(session.cluster, shown, session.deadline.at_least(session.timeout_s))
         view = _lag_view(session, lags, items_of(lags, monitor, now_ms(), summary, expiries), limits, summary)
         return view._replace(empty=f"no listed group reads {' or '.join(topics)}") if topics else view
 
     return look
+
+
+def _idle_groups(monitor: LagMonitor, lags: FoundGroups) -> Iterator[GroupLag]:
+    """Yield the groups without members, except those that are seen to commit without joining."""
+    for judged in (monitor.judge(lag) for lag in lags.groups if not lag.group.members):
+        if judged.verdict.word == "stopped" or not judged.verdict.commit_rate:
+            yield judged.found
 
 
 def _lacks_verdict(monitor: LagMonitor, lags: FoundGroups) -> bool:
