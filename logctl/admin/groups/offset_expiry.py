@@ -69,20 +69,27 @@ class ExpiryReader:
     def __init__(self) -> None:
         self._cached: dict[str, _CachedExpiry] = {}
 
+    def read_ahead(self, cluster: Cluster, lags: Iterable[GroupLag], deadline: Deadline) -> None:
+        """In a reading, keep for `read` what the newest records show. This needs no ages of records."""
+        if cluster.reading is None or not (idle := {lag.group.name: lag for lag in lags if _can_expire(lag)}):
+            return
+        with suppress(LogctlError, WireError, MalformedMessage):
+            for name, expiry in _read_expiries(cluster, idle, _share_of(deadline), searches=False).items():
+                if expiry.since_ms:
+                    self._cached[name] = _CachedExpiry(_offsets(idle[name]), now_ms() + _SETTLE_MS, expiry)
+
     def read(self, cluster: Cluster, lags: Iterable[GroupLag], deadline: Deadline) -> dict[str, OffsetExpiry]:
         """Return the expiry of the groups without members whose retention can be read. A group that has committed
         since the previous call is left out for a minute."""
         earlier, self._cached, at_ms = self._cached, {}, now_ms()
         due = {}
-        for lag in lags:
-            if lag.group.members or lag.group.kind == SHARE or not (offsets := _offsets(lag)):
-                continue
-            name = lag.group.name
+        for lag in filter(_can_expire, lags):
+            name, offsets = lag.group.name, _offsets(lag)
             cached = earlier.get(name, _CachedExpiry(offsets, 0))
             self._cached[name] = cached if cached.offsets == offsets else _CachedExpiry(offsets, at_ms + _SETTLE_MS)
             if self._cached[name].until_ms <= at_ms:
                 due[name] = lag
-        limit = deadline.at_most(min(_TIMEOUT_S, deadline.left_s / 2))
+        limit = _share_of(deadline)
         with suppress(LogctlError, WireError, MalformedMessage):
             expiries = _read_expiries(cluster, due, limit) if due else {}
             for name in due:
@@ -122,6 +129,14 @@ def expiry_in(log: GroupLog, lag: GroupLag, retention_ms: int, present_ms: int) 
     return OffsetExpiry(retention_ms, since_ms, is_minimum=True)
 
 
+def _share_of(deadline: Deadline) -> Deadline:
+    return deadline.at_most(min(_TIMEOUT_S, deadline.left_s / 3))
+
+
+def _can_expire(lag: GroupLag) -> bool:
+    return not lag.group.members and lag.group.kind != SHARE and bool(_offsets(lag))
+
+
 def _offsets(lag: GroupLag) -> dict[TopicPartition, int]:
     return {(entry.topic, entry.partition): entry.committed for entry in lag.partitions if entry.committed is not None}
 
@@ -142,7 +157,10 @@ def _retentions_ms(cluster: Cluster, lags: Collection[GroupLag], deadline: Deadl
     }
 
 
-def _read_expiries(cluster: Cluster, lags: Mapping[str, GroupLag], deadline: Deadline) -> dict[str, OffsetExpiry]:
+def _read_expiries(
+    cluster: Cluster, lags: Mapping[str, GroupLag], deadline: Deadline, *, searches: bool = True
+) -> dict[str, OffsetExpiry]:
+    """Read the newest records, and with `searches` the older records that are still needed."""
     with one_reading(cluster):
         retentions_ms, scans = together(
             cluster,
@@ -172,7 +190,7 @@ def _read_expiries(cluster: Cluster, lags: Mapping[str, GroupLag], deadline: Dea
 
         newest = {at: range(scan.first, scan.end)[-_NEWEST_RECORDS:] for at, scan in scans.items()}
         fetch_ranges(cluster, scans, newest, deadline, max_bytes)
-        all_together(cluster, [partial(search, at) for at in scans if unresolved(at)])
+        all_together(cluster, [partial(search, at) for at in scans if unresolved(at) and searches])
     return expiries
 
 

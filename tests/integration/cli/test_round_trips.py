@@ -50,7 +50,7 @@ def command(tmp_path_factory):
         ("topic describe orders --usage", 12, "billing"),
         ("topic describe orders -o json", 12, "billing"),
         ("group lag billing", 10, "184"),
-        ("cluster health", 12, "184 records unread, the oldest"),
+        ("cluster health -o json", 12, "184 records unread, the oldest"),
     ],
 )
 def test_a_read_takes_few_round_trips(command, line, at_most, shown):

@@ -16,6 +16,7 @@ from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 from support.waiting import wait_until
 
+from logctl.client.deadline import now_ms
 from logctl.common.errors import LogctlError
 
 Logctl = Callable[..., CommandResult]
@@ -120,3 +121,16 @@ def test_a_colliding_internal_topic_is_named(cluster: MatrixCluster, logctl: Log
     assert status["code"] == "missing-internal-topics"
     assert f"{name}-a.b-changelog" in status["detail"]
     logctl("group", "delete", name, "-y")
+
+
+def test_the_expiry_of_offsets_is_found_behind_the_newest_records(logctl: Logctl, fresh: Fresh, monkeypatch) -> None:
+    monkeypatch.setattr("logctl.admin.groups.offset_expiry._NEWEST_RECORDS", 1)
+    name = fresh("monthly")
+    logctl("topic", "create", name, "--partitions", "2")
+    moments_ms = []
+    for number in range(2):
+        moments_ms.append(now_ms())
+        logctl("group", "reset", name, "--topic", f"{name}:{number}", "--to-latest", "-y")
+    expiry = lag(logctl, name)["offsets_expiry"]
+    assert moments_ms[0] <= expiry["at_ms"] - expiry["retention_ms"] <= moments_ms[1]
+    assert "offsets expire in 6 d" in logctl("group", "describe", name).out

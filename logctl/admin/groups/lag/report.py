@@ -42,6 +42,8 @@ def lag_poller(
 
     def look(session: Session) -> View:
         monitor.is_watcher = session.watched
+        if shows_expiry := session.shows_details or not summary:
+            monitor.read_meanwhile = expiry_reader.read_ahead
         if session.watched:
             broker_wait.connect(session.cluster, session.deadline)
         if topics and not monitor.looks:
@@ -58,7 +60,7 @@ def lag_poller(
             lags = sample_until_judged(session, monitor, lags, limits, times, BRIEF_S)
         if not session.watched and span_s is None and limits.fail_on is None and _lacks_verdict(monitor, lags):
             session.front_end.note("a slow consumer and a stalled consumer look alike so far: add --for 2m, or --watch")
-        shown = _idle_groups(monitor, lags) if session.shows_details or not summary else ()
+        shown = _idle_groups(monitor, lags) if shows_expiry else ()
         expiries = expiry_reader.read(session.cluster, shown, session.deadline.at_least(session.timeout_s))
         view = _lag_view(session, lags, items_of(lags, monitor, now_ms(), summary, expiries), limits, summary)
         return view._replace(empty=f"no listed group reads {' or '.join(topics)}") if topics else view

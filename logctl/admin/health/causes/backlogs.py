@@ -20,6 +20,7 @@ from logctl.admin.health.causes.evidence import Backlog, RetentionRules
 from logctl.admin.health.causes.retention import read_retention
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
+from logctl.client.reading import together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
@@ -63,7 +64,7 @@ class BacklogReader:
         self.positions: object = None
         self._expiries = ExpiryReader()
         self._unassigned = UnassignedGroups()
-        self._monitor.read_meanwhile = self._read_retention_ahead
+        self._monitor.read_meanwhile = self._read_ahead
         self._retention_ahead: dict[str, RetentionRules] = {}
 
     def read(self, cluster: Cluster, deadline: Deadline, *, is_watcher: bool = False) -> GroupReadings:
@@ -92,6 +93,13 @@ class BacklogReader:
         """Return the retention of topics with a backlog in the last round."""
         ahead = {topic: rules for topic, rules in self._retention_ahead.items() if topic in topics}
         return ahead | read_retention(cluster, set(topics) - ahead.keys(), deadline)
+
+    def _read_ahead(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> None:
+        together(
+            cluster,
+            lambda: self._read_retention_ahead(cluster, lags, deadline),
+            lambda: self._expiries.read_ahead(cluster, (lag for lag in lags if lag.total), deadline),
+        )
 
     def _read_retention_ahead(self, cluster: Cluster, lags: Sequence[GroupLag], deadline: Deadline) -> None:
         self._retention_ahead = {}
