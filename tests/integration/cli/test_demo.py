@@ -94,7 +94,7 @@ def test_the_incidents_are_fixed_by_their_remedies(monkeypatch):
             [health] = watch(session.renewed()).items
             stalls = (cause for cause in health["causes"] if cause["name"] == "group-stalled group fraud")
             shown[:] = [remedy for cause in stalls for remedy in cause["remedies"]]
-            return len(shown) == 2 and "49,90" in logctl(cluster, shown[0]["command"]).out
+            return len(shown) == 3 and "49,90" in logctl(cluster, shown[0]["command"]).out
 
         def committed():
             [group] = logctl(cluster, "group lag fraud -o json").json["groups"]

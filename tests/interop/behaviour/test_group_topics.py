@@ -134,3 +134,14 @@ def test_the_expiry_of_offsets_is_found_behind_the_newest_records(logctl: Logctl
     expiry = lag(logctl, name)["offsets_expiry"]
     assert moments_ms[0] <= expiry["at_ms"] - expiry["retention_ms"] <= moments_ms[1]
     assert "offsets expire in 6 d" in logctl("group", "describe", name).out
+
+
+def test_an_allowed_delay_decides_the_verdict(cluster: MatrixCluster, logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("archive")
+    stopped_group(cluster.bootstrap, logctl, name, "classic")
+    logctl("record", "produce", name, stdin=b"unread\n")
+    logctl("group", "delay", "set", name, "1d")
+    assert name in logctl("group", "delay", "list").out
+    assert lag(logctl, name)["progress"] == "delayed"
+    logctl("group", "delay", "unset", name)
+    assert lag(logctl, name)["diagnosis"] != "ok"

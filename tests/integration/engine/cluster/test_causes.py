@@ -121,7 +121,7 @@ def test_a_playbook_sees_the_causes(folder):
     folder.admin("group", "reset", "late", "--topic", "single", "--to-earliest", "-y")
     with open_session(ClusterTarget(folder.address), 30) as session:
         assert "group-stopped group late" in [cause["name"] for cause in observed(session, ["causes"])["causes"]]
-    [show] = cause_titled(folder, "Group late has no members")["remedies"]
+    [show, _] = cause_titled(folder, "Group late has no members")["remedies"]
     assert folder.admin(*shlex.split(show["command"])[1:]).out == "a\n"
     folder.admin("group", "reset", "late", "--topic", "single", "--to-offset", "1", "-y")
     assert cause_titled(folder, "Group late has no members")["remedies"][0]["record"]["offset"] == 1
