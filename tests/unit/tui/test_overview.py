@@ -347,7 +347,7 @@ def test_a_new_worst_cause_takes_the_selection(monkeypatch):
 
 def test_unread_groups_are_neither_healthy_nor_recovering(store):
     unread = plain_cause("other", "info", "Not all consumer groups were checked", "")
-    put_health(store, causes=[unread | {"name": "other cluster unread consumer groups"}])
+    put_health(store, causes=[unread | {"unchecked_since_ms": 1}])
     assert "UNCHECKED" in header(store)
     put_health(store, causes=[STALLED | {"unchecked_since_ms": 1}])
     assert "ATTENTION (unchecked)  Group fraud is stalled" in header(store)

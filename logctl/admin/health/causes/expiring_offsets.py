@@ -9,6 +9,7 @@ from logctl.admin.groups.offset_expiry import CHECK_DELAY_MS, RETENTION_SETTING
 from logctl.admin.health.causes.evidence import Backlog, Evidence
 from logctl.admin.health.causes.expiry import notice_ms
 from logctl.admin.health.causes.model import Cause, cause, positional, read_remedy
+from logctl.admin.health.causes.mutes import batch_jobs_in
 from logctl.admin.listings.units import duration_text
 
 _HINT: Final = (
@@ -39,7 +40,7 @@ def expiring_offsets(evidence: Evidence, backlog: Backlog) -> Cause | None:
             f"{duration_text(expiry.retention_ms)} after the group's last use, which could not be read"
         )
     is_awaited = (
-        f"group-stopped group {group}" in evidence.mutes
+        group in batch_jobs_in(evidence.mutes)
         or any(row.produce_rate or row.progress in ("lag-growing", "delayed", "overdue") for row in verdicts)
         or max(written_ms, default=0) > (expiry.since_ms or evidence.now_ms)
     )

@@ -145,7 +145,7 @@ def unread_causes(evidence: Evidence, down: set[int]) -> Iterator[Cause]:
             error.message,
             hint=error.hint or "try again with a longer --timeout",
             variant=f"unread {name}",
-        )
+        ) | {"unchecked_since_ms": None if is_denied else evidence.all_read_ms or evidence.now_ms}
 
 
 def other_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:

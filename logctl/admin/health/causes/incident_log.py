@@ -141,9 +141,7 @@ def incident_row(incident: Incident) -> dict[str, Any]:
         "is_note": incident.is_note,
         "began_ms": cause["since_ms"] or incident.seen_ms,
         "ended_ms": incident.ended_ms,
-        "progress": "cannot be checked now"
-        if incident.is_unchecked or cause["unchecked_since_ms"]
-        else incident.progress + left,
+        "progress": "cannot be checked now" if incident.is_unchecked else incident.progress + left,
         "resolved_by": list(dict.fromkeys(change.title for change in done)),
         "remedies": [
             {**step.remedy, "is_offered": step.is_offered, "is_done": step.done_by is not None} for step in steps

@@ -84,7 +84,7 @@ class Cause(TypedDict):
     extent: Annotated[int, "a number that rises when the fault spreads, such as the count of affected partitions"]
     muted_until_ms: Annotated[int | None, "when the cause's mute ends, in ms since 1970; null: not muted"]
     unchecked_since_ms: Annotated[
-        int | None, "since when a watcher could not check this last known warning, in ms since 1970; null: checked"
+        int | None, "since when the data behind this cause could not be read, in ms since 1970; null: checked"
     ]
 
 
@@ -122,7 +122,7 @@ def cause(
 
 def is_unchecked(cause: Mapping[str, Any]) -> bool:
     """Return whether the cause reports unread data, or is a last known warning."""
-    return bool(cause["name"].startswith("other cluster unread ") or cause.get("unchecked_since_ms"))
+    return bool(cause.get("unchecked_since_ms"))
 
 
 def change_remedy(label: str, change: str, **arguments: Any) -> Remedy:

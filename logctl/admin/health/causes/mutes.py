@@ -81,13 +81,18 @@ def read_mutes(cluster_id: str | None, now_ms: int) -> dict[str, Mute]:
 def batch_jobs(cluster_id: str | None, now_ms: int) -> set[str]:
     """Return the groups whose times without members are declared as usual. If the mutes cannot be read, which
     `cluster health` reports, no group is."""
-    prefix = "group-stopped group "
     try:
-        mutes = read_mutes(cluster_id, now_ms).values()
+        return batch_jobs_in(read_mutes(cluster_id, now_ms))
     except OperationFailed:
         return set()
+
+
+def batch_jobs_in(mutes: Mapping[str, Mute]) -> set[str]:
+    prefix = "group-stopped group "
     return {
-        mute.name.removeprefix(prefix) for mute in mutes if mute.name.startswith(prefix) and mute.severity != "info"
+        mute.name.removeprefix(prefix)
+        for mute in mutes.values()
+        if mute.name.startswith(prefix) and mute.severity != "info"
     }
 
 
