@@ -4,7 +4,7 @@
     python tests/bench/shared_cluster.py --keep    # prints the address, and runs until Ctrl-C
 
 The programs take turns. Health runs last, once the stuck groups have stood still for five minutes. The traffic is what
-a program receives from the brokers, as `ss` reports it; of a command, the last tenth of a second can be missing.
+a program receives from the brokers, as `ss` reports it; a connection's last tenth of a second can be missing.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
@@ -164,12 +165,15 @@ def print_errors(shared: SharedCluster, now_ms: float, ages: list[tuple[str, int
 def measure_exporter(shared: SharedCluster, command: list[str], port: int, scrapes: int) -> float:
     """Print an exporter's figures, and return its mean CPU seconds for a scrape."""
     totals, memory, times_s, complete = [], [], [], 0
-    with listening(command, port) as pid:
+    with listening(command, port) as pid, ThreadPoolExecutor(1) as thread:
         traffic, due_s = Traffic(pid, shared.bootstrap), time.monotonic()
         for _ in range(WARM_UP_SCRAPES + scrapes):
             time.sleep(max(0.0, due_s - time.monotonic()))
             due_s += SCRAPE_INTERVAL_S
-            text, time_s = scrape(port)
+            pending = thread.submit(scrape, port)
+            while not wait([pending], 0.1).done:  # kafka_exporter closes its connections in each scrape
+                traffic.megabytes()
+            text, time_s = pending.result()
             complete += all(series(text, "logctl_exporter_complete").values())
             times_s.append(time_s)
             totals.append((process.cpu_s(pid), traffic.megabytes()))
