@@ -51,7 +51,7 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
         standing = _full_window(evidence, backlog) or _throttled(backlog) or _stalled(evidence, backlog)
-        standing = standing or _unowned(evidence, backlog)
+        standing = standing or _unowned(evidence, backlog) or _repeating(evidence, backlog)
         if not (standing or losing):
             standing = (
                 _stopped(evidence, backlog) or _overdue(backlog) or _slow(backlog) or _suspected(evidence, backlog)
@@ -157,6 +157,22 @@ def _unowned(evidence: Evidence, backlog: Backlog) -> Cause | None:
         hint=hint,
         effects=_partition_effects(unowned),
         remedies=[_show_members(backlog)] if backlog.members else [],
+    )
+
+
+def _repeating(evidence: Evidence, backlog: Backlog) -> Cause | None:
+    repeating = [judged for judged in backlog.partitions if judged[1].progress == "repeating"]
+    if not repeating:
+        return None
+    return cause(
+        "group-stalled",
+        "warning",
+        f"group {backlog.group}",
+        f"Group {backlog.group} keeps reading the same records",
+        _position_text(evidence, backlog, repeating),
+        hint="check whether the consumer seeks back when it starts or fails, and whether a second application commits "
+        "under this group id",
+        effects=_partition_effects(repeating),
     )
 
 

@@ -96,6 +96,8 @@ def test_a_group_name_stays_one_argument():
         (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
         (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
         (backlog("stalled", progress="rebalancing"), [("warning", "Group fraud keeps rebalancing")]),
+        (backlog("rewinding"), []),
+        (backlog("rewinding", progress="repeating"), [("warning", "Group fraud keeps reading the same records")]),
         (backlog("stopped"), [("warning", "Group fraud does not read 1 partition")]),
         (backlog("ok", member=None, progress="delayed"), []),
         (backlog("behind", progress="overdue"), [("warning", "Group fraud exceeds its allowed delay")]),
