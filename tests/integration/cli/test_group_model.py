@@ -29,7 +29,7 @@ def session(bootstrap):
 def resolve_the_last_moments(monkeypatch):
     """Let the past show what was written just after a member had joined."""
     monkeypatch.setattr("logctl.admin.groups.lag.replay._JOIN_MS", 0)
-    monkeypatch.setattr("logctl.admin.groups.lag.past._AGES_S", [ms / 1000 for ms in range(10_000, 0, -2)])
+    monkeypatch.setattr("logctl.admin.groups.lag.probes._AGES_S", [ms / 1000 for ms in range(10_000, 0, -2)])
 
 
 def fact_of(session, group):

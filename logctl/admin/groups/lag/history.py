@@ -45,6 +45,8 @@ class Standstill:
     owner: str | None = None
     owner_count: int = 0
     had_downtime: bool = False
+    is_undiscovered: bool = False
+    """The partition began to grow while a job without members was running, so the partition may be new."""
     earlier_s: float | None = None
     """The time before the first sample, where only the timestamps of records show that time."""
 
@@ -405,8 +407,7 @@ class GroupHistory:
                     first_ends[place] = first_end
                     unread = unread or (entry.end or 0) - first_end
             if (unread > 0 and unread > self.leftover(entry)) or (entry.end is None and place in self.standstills):
-                waited_s = min(SLACK_S, self._step_s / 2) if entry.committed is None else 0.0  # found a sample later
-                standstill = standstills[place] = self.standstills.get(place) or Standstill(waited_s, is_first)
+                standstill = standstills[place] = self.standstills.get(place) or self._new_standstill(entry, is_first)
                 if (owner := entry.member or joining) and owner.member_id != standstill.owner:
                     standstill.owner, standstill.overtaken = owner.member_id, 0
                     standstill.owner_count += 1
@@ -416,6 +417,12 @@ class GroupHistory:
         self.standstills, self.first_ends, self.held_since = standstills, first_ends, held_since
         self.record_times = {place: times for place, times in self.record_times.items() if place in standstills}
         self.rewinds = {place: rewind for place, rewind in self.rewinds.items() if at_s - rewind.at_s < _REWIND_SHOWN_S}
+
+    def _new_standstill(self, entry: PartitionLag, is_first: bool) -> Standstill:
+        if entry.committed is not None:
+            return Standstill(0.0, is_first)
+        waited_s = min(SLACK_S, self._step_s / 2)  # the growth of a partition without a commit is found a sample later
+        return Standstill(waited_s, is_first, is_undiscovered=self.memberless_moves > 2)
 
     def _end_downtime(self) -> None:
         """Give a consumer that starts the whole patience, but once for each position: a crash loop starts often."""

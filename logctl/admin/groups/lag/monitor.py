@@ -15,8 +15,7 @@ from logctl.admin.groups.lag.probes import ClusterProbes
 from logctl.admin.groups.lag.quotas import QuotaTracker, under_quota
 from logctl.admin.groups.lag.reading import lag_of_groups, times_for, with_transactions
 from logctl.admin.groups.lag.rules import LagLimits
-from logctl.admin.groups.whole_topics import is_unstarted, with_whole_topics
-from logctl.client.admin.group_kinds import Group
+from logctl.admin.groups.whole_topics import with_whole_topics
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.reading import together
 from logctl.client.routing import Cluster
@@ -57,13 +56,13 @@ class LagMonitor:
         quotas, which are compared with the sizes of records."""
         try:
             sample = lag_of_groups(cluster, self._wanted, deadline, times=False, topics=self._topics)
-            at_s = self._clock()
+            at_s, wall_ms = self._clock(), now_ms()
             lags = with_whole_topics(cluster, sample, deadline, self._topics).groups
             limit = deadline if times else deadline.at_most(deadline.left_s / 3)
             aged, ahead, _ = together(
                 cluster,
                 lambda: self.read_ages(cluster, lags, limit, times, of_faults=of_faults),
-                lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(_lagging(lags)),
+                lambda: None if self.looks else ClusterProbes(cluster, deadline).read_ahead(lags),
                 lambda: self.read_meanwhile(cluster, lags, deadline),
             )
             lags = aged.lags
@@ -74,7 +73,7 @@ class LagMonitor:
             raise
         if times and not of_faults:
             sample.failures.update(aged.failures)
-        self.add(lags, at_s, now_ms())
+        self.add(lags, at_s, wall_ms)
         self.probe(lags, ClusterProbes(cluster, deadline, ahead))
         return sample._replace(groups=lags)
 
@@ -114,8 +113,3 @@ class LagMonitor:
     def judge(self, lag: GroupLag) -> JudgedGroup:
         """Return the verdicts on a group of the latest sample."""
         return self._quotas.explained(self._model.judge(lag, lag.group.name in self.batch_jobs, self.is_watcher))
-
-
-def _lagging(lags: Sequence[GroupLag]) -> list[Group]:
-    """Return the groups whose commits the first sample may need."""
-    return [lag.group for lag in lags if any(entry.lag or is_unstarted(entry) for entry in lag.partitions)]

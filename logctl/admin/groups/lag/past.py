@@ -16,7 +16,6 @@ from logctl.admin.groups.lag.probes import PAST_S, ClusterProbes
 if TYPE_CHECKING:
     from logctl.admin.timeline.group_log import GroupLog
 
-_AGES_S: Final = (*range(PAST_S, 600, -40), *range(600, 180, -20), *range(180, 0, -10), 5)
 _NEW_S: Final = 25.0
 _RETRY_S: Final = 60.0
 
@@ -80,9 +79,7 @@ def _rebuilt(
         return {}
     from logctl.admin.groups.lag.replay import GroupPast, replayed
 
-    times_ms = [model.now_ms - round(age_s * 1000) for age_s in _AGES_S]
-    rows = (entry for history in histories.values() for entry in history.lag.partitions)
-    ends = probes.earlier_ends({row[:2]: (row.start or 0, row.end) for row in rows if row.end is not None}, times_ms)
+    times_ms, ends = probes.earlier_ends([history.lag for history in histories.values()], model.now_ms)
     pasts = {name: GroupPast(logs[name], times_ms, ends, model.now_ms) for name in histories}
     cut_short = [
         history.lag.group

@@ -11,9 +11,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.groups.lag.declared import allowed_delays
+from logctl.admin.groups.lag.measure import GroupLag
+from logctl.admin.groups.whole_topics import is_unstarted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
+from logctl.client.reading import together
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
@@ -27,17 +30,29 @@ if TYPE_CHECKING:
 CONSUMER_RATE: Final = "consumer_byte_rate"
 PAST_S: Final = 1200
 """How much of a group's past is read."""
+_AGES_S: Final = (*range(PAST_S, 600, -40), *range(600, 180, -20), *range(180, 0, -10), 5)
 _RECENT_BYTES: Final = 256 << 10
 _EARLIER_BYTES: Final = 2 << 20
 """Both are for each partition of the offsets topic."""
 _TIMEOUT_S: Final = 5.0
 
 
+class EarlierEnds(NamedTuple):
+    times_ms: Sequence[int]
+    ends: dict[TopicPartition, list[int]]
+
+
 class ProbedAhead(NamedTuple):
-    """What was read before the model asked for it: the logs of the groups in `asked`."""
+    """What was read before the model asked for it. `logs`: of the groups in `asked`."""
 
     asked: frozenset[str]
     logs: dict[str, GroupLog]
+    earlier: EarlierEnds
+
+
+def past_times_ms(present_ms: int) -> list[int]:
+    """Return the times at which the past of a group is rebuilt."""
+    return [present_ms - round(age_s * 1000) for age_s in _AGES_S]
 
 
 class ClusterProbes:
@@ -53,14 +68,20 @@ class ClusterProbes:
         """Return the time for one read, which leaves time for the next read if a broker does not answer."""
         return self._limit.at_most(min(_TIMEOUT_S, self._limit.left_s * 0.6))
 
-    def read_ahead(self, groups: Collection[Group]) -> ProbedAhead | None:
-        """In a reading without timeouts, read the groups' logs for a later `recent_logs`."""
+    def read_ahead(self, lags: Sequence[GroupLag]) -> ProbedAhead | None:
+        """In a reading without timeouts, read what a first sample needs whatever its ages are: the logs of lagging
+        groups, and the earlier ends of those without members."""
         reading = self._cluster.reading
-        if reading is None or reading.has_timeouts or not groups:
+        lagging = [lag for lag in lags if any(entry.lag or is_unstarted(entry) for entry in lag.partitions)]
+        if reading is None or reading.has_timeouts or not lagging:
             return None
-        logs = self.recent_logs(groups)
-        asked = frozenset(logs if reading.has_timeouts else (group.name for group in groups))
-        return ProbedAhead(asked, logs)
+        logs, earlier = together(
+            self._cluster,
+            lambda: self.recent_logs([lag.group for lag in lagging]),
+            lambda: self.earlier_ends([lag for lag in lagging if not lag.group.members], now_ms()),
+        )
+        asked = frozenset(logs if reading.has_timeouts else (lag.group.name for lag in lagging))
+        return ProbedAhead(asked, logs, earlier)
 
     def recent_logs(self, groups: Collection[Group]) -> dict[str, GroupLog]:
         """Return the groups' newest records in the offsets topic."""
@@ -73,12 +94,14 @@ class ClusterProbes:
         """Return more of the groups' records, at least those near some of these times."""
         return _logs(self._cluster, _member_ids(groups), times_ms, self._deadline, _EARLIER_BYTES)
 
-    def earlier_ends(
-        self, edges: Mapping[TopicPartition, tuple[int, int]], times_ms: Sequence[int]
-    ) -> dict[TopicPartition, list[int]]:
+    def earlier_ends(self, lags: Sequence[GroupLag], present_ms: int) -> EarlierEnds:
+        """Return where the partitions of these groups ended at the times of the past."""
         from logctl.admin.timeline.end_search import ends_at
 
-        return ends_at(self._cluster, edges, times_ms, self._deadline)
+        times_ms, known = self._ahead.earlier if self._ahead else (past_times_ms(present_ms), {})
+        rows = (row for lag in lags for row in lag.partitions if row[:2] not in known)
+        edges = {row[:2]: (row.start or 0, row.end) for row in rows if row.end is not None}
+        return EarlierEnds(times_ms, known | ends_at(self._cluster, edges, times_ms, self._deadline))
 
     def allowed_delays(self) -> Mapping[str, float]:
         return allowed_delays(self._cluster)

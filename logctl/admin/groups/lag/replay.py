@@ -18,7 +18,7 @@ from logctl.admin.groups.lag.history import CRASH_LOOP_OWNERS, GroupHistory
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
 from logctl.admin.groups.lag.pace import Paces
 from logctl.admin.groups.lag.trend import TREND_S
-from logctl.admin.groups.lag.verdict import patience_for
+from logctl.admin.groups.lag.verdict import PATIENCE_S, patience_for
 from logctl.admin.timeline.group_log import GroupLog
 from logctl.admin.timeline.timeline import UNKNOWN
 from logctl.client.admin.group_kinds import Member
@@ -28,6 +28,7 @@ _JOIN_MS: Final = 10_000
 """A new member may skip the records of this time, before it has looked up the end."""
 _WRITES_NEEDED: Final = 3
 _RECENT_MS: Final = 180_000
+_TRENDS_MS: Final = 300_000
 _EARLIER_MEMBERS: Final = frozenset({"unknown"})
 
 
@@ -45,6 +46,13 @@ class GroupPast(NamedTuple):
         steps = zip(pairwise(ends), [*self.times_ms[1:], self.now_ms], strict=False)
         return [at_ms for (before, after), at_ms in steps if UNKNOWN < before < after]
 
+    def says_little_of(self, entry: PartitionLag) -> bool:
+        """Return whether too little was read to show a stall, and that little shows no move of the position."""
+        is_short = not self.log.spans or self.now_ms - self.log.spans[-1][0] < _RECENT_MS
+        is_unsearched = self.ends.get(entry[:2], [UNKNOWN])[-1] == UNKNOWN
+        commits = self.log.commits.get(entry[:2], ())
+        return (is_short or is_unsearched) and all(commit.offset == entry.committed for commit in commits)
+
 
 def replayed(present: GroupHistory, past: GroupPast, trend_s: float = TREND_S) -> GroupHistory:
     """Return a history with the past, followed by the latest sample of `present`."""
@@ -53,26 +61,32 @@ def replayed(present: GroupHistory, past: GroupPast, trend_s: float = TREND_S) -
     history.habits.pattern = pattern_of(past.log)
     for at_ms, earlier in _without_repeats(list(_earlier_lags(lag, past))):
         history.add(now_s - (past.now_ms - at_ms) / 1000, earlier)
-        if past.now_ms - at_ms <= 4000 * TREND_S and history.has_backlog:
+        if past.now_ms - at_ms <= _TRENDS_MS and history.has_backlog:
             Paces(history, trend_s).keep_slow()
     history.add(now_s, lag)
     history.watched_since_s, history.has_past = now_s, True
     writes_ms = {entry[:2]: past.write_times_ms(entry) for entry in lag.partitions}
+    all_ms = set().union(*writes_ms.values())
+    active_ms = max([history.habits.pattern.active_ms, *all_ms])
     for entry in lag.partitions:
         if entry[:2] in history.standstills:
-            _keep_what_is_certain(history, entry, past, writes_ms[entry[:2]])
-    all_ms = set().union(*writes_ms.values())
+            _keep_what_is_certain(history, entry, past, writes_ms[entry[:2]], active_ms)
     if len(all_ms) < _WRITES_NEEDED or past.now_ms - max(all_ms) > _RECENT_MS:
         del history.samples[:-1]  # quiet topics look like topics that get old timestamps, so the rates are unknown
         history.slow = {}
     return history
 
 
-def _keep_what_is_certain(history: GroupHistory, entry: PartitionLag, past: GroupPast, writes_ms: list[int]) -> None:
-    """Shorten a standstill to what the past proves. A member may have got the partition only in a recent rebalance."""
+def _keep_what_is_certain(
+    history: GroupHistory, entry: PartitionLag, past: GroupPast, writes_ms: list[int], active_ms: int
+) -> None:
+    """Shorten a standstill to what the past proves. A member may have got the partition only in a recent rebalance.
+    `active_ms`: the last write or commit; if this machine's clock is ahead, both seem to have ended together."""
     standstill = history.standstills[entry[:2]]
     since_ms = max(past.now_ms - standstill.still_s * 1000, entry.oldest_ms or 0)
-    is_written = len(writes_ms) >= _WRITES_NEEDED
+    is_written = len(writes_ms) >= _WRITES_NEEDED and active_ms - since_ms >= min(
+        PATIENCE_S * 1000, past.now_ms - active_ms
+    )
     is_dated = is_written and (writes_ms[-1] > since_ms + 1 or (entry.oldest_ms or 0) >= writes_ms[-2])
     changes = [change for change in past.log.changes if change.at_ms > since_ms]
     left_ms = max((change.at_ms for change in changes if not change.members), default=0)
@@ -81,7 +95,9 @@ def _keep_what_is_certain(history: GroupHistory, entry: PartitionLag, past: Grou
     if is_recent and standstill.owner_count < CRASH_LOOP_OWNERS:
         since_ms, standstill.overtaken = joined_ms, 0
     standstill.still_s = max(0.0, past.now_ms - since_ms) / 1000
-    if not is_dated:
+    if standstill.still_s < PATIENCE_S and not is_recent and past.says_little_of(entry):
+        standstill.is_from_start = True
+    elif not is_dated:
         standstill.earlier_s, standstill.still_s, standstill.is_from_start = standstill.still_s, 0.0, True
         standstill.overtaken = min(standstill.overtaken, 2)
 
@@ -89,7 +105,7 @@ def _keep_what_is_certain(history: GroupHistory, entry: PartitionLag, past: Grou
 def _earlier_lags(lag: GroupLag, past: GroupPast) -> Iterator[tuple[int, GroupLag]]:
     """Yield the group at each time at which its positions are known. Before its first logged commit, a position counts
     as not committed."""
-    log, places = past.log, [entry[:2] for entry in lag.partitions]
+    log, places = _until_sample(past.log, lag), [entry[:2] for entry in lag.partitions]
     whole_since_ms = log.spans[-1][0] if log.spans else past.now_ms
     joined_ms = log.changes[-1].at_ms if log.changes else 0
     is_started = any(entry.committed is not None for entry in lag.partitions)
@@ -101,7 +117,7 @@ def _earlier_lags(lag: GroupLag, past: GroupPast) -> Iterator[tuple[int, GroupLa
             if entry.committed is not None
         }
         unknown = {place for place, offset in offsets.items() if offset is None}
-        if unknown & known or (at_ms < whole_since_ms and (unknown or not offsets)):
+        if at_ms >= past.now_ms or unknown & known or (at_ms < whole_since_ms and (unknown or not offsets)):
             continue
         known |= offsets.keys() - unknown
         members, stand_in = _members(lag, member_ids)
@@ -114,6 +130,16 @@ def _earlier_lags(lag: GroupLag, past: GroupPast) -> Iterator[tuple[int, GroupLa
             rows.append(_earlier_row(entry, offsets.get(place), end, owner))
         group = lag.group._replace(state="Stable" if members else "Empty", members=tuple(members.values()))
         yield at_ms, GroupLag(group, tuple(rows))
+
+
+def _until_sample(log: GroupLog, lag: GroupLag) -> GroupLog:
+    """Return the log without the commits that followed the sample, which would look like a rewind."""
+    commits = {}
+    for entry in lag.partitions:
+        logged = commits[entry[:2]] = list(log.commits.get(entry[:2], ()))
+        while logged and logged[-1].offset > (entry.committed or 0):
+            logged.pop()
+    return log._replace(commits=commits)
 
 
 def _earlier_row(entry: PartitionLag, committed: int | None, found_end: int, owner: Member | None) -> PartitionLag:

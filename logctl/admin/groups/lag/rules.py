@@ -238,7 +238,8 @@ class GroupRules:
     def _stalled(self, index: int, entry: PartitionLag, standstill: Standstill) -> LagVerdict | None:
         if not (still_s := standstill.still_s):
             return None
-        if (logged_s := self._habits.logged_interval_s) is not None and still_s > logged_s + 1:
+        logged_s = self._habits.logged_interval_s
+        if standstill.earlier_s and logged_s is not None and still_s > logged_s + 1:
             still_s = max(still_s, self._earlier_still_s(entry, standstill))
         if still_s < self._patience_in(entry, standstill):
             return None
@@ -260,7 +261,7 @@ class GroupRules:
         rhythm_s = self._rhythm_s(entry)
         if self._limits.patience_s is not None or rhythm_s > self._allowance_s:
             return self._patience_with(rhythm_s)
-        if entry.committed is None and not entry.member and self._is_self_assigned:
+        if standstill.is_undiscovered and not entry.member:
             return self._patience_with(_DISCOVERY_S / _LATE)
         if standstill.overtaken >= _OVERTAKEN_SAMPLES and entry.topic in self._moving_topics:
             return min(self._patience_s, max(_OVERTAKEN_S, 1.5 * self._allowance_s))
@@ -278,7 +279,7 @@ class GroupRules:
             return 0.0
         if standstill.earlier_s is not None:
             return standstill.earlier_s + standstill.still_s
-        return 0.0 if self._habits.pattern or standstill.owner_count > 1 else self._record_age_s(entry) or 0.0
+        return 0.0 if standstill.owner_count > 1 else self._record_age_s(entry) or 0.0
 
     def _blames_record(self, entry: PartitionLag, progress: Progress, still_s: float) -> bool:
         """Return whether the next record is the likely cause of a stall. A slow consumer, a dead instance and a poll

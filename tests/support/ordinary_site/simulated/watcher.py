@@ -14,6 +14,7 @@ from support.ordinary_site.simulated.stories import FAULT
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.admin.groups.lag.monitor import LagMonitor
+from logctl.admin.groups.lag.probes import past_times_ms
 from logctl.admin.health.causes.backlogs import backlogs_of
 from logctl.admin.health.causes.evidence import Evidence, RetentionRules
 from logctl.admin.health.causes.groups import group_causes
@@ -35,14 +36,15 @@ class SimulatedProbes(NamedTuple):
             {GROUP: GroupLog(app.commit_log, app.changes, [(0, wall_ms(app.now_s))])} if self.may_read_commits else {}
         )
 
-    def earlier_ends(self, edges, times_ms):
-        app = self.app
+    def earlier_ends(self, lags, present_ms):
+        app, times_ms = self.app, past_times_ms(present_ms)
 
         def end_at(number, at_ms):
             position = bisect_right(app.arrivals[number], at_ms + app.event_age_s * 1000, key=wall_ms)
             return position * app.stride + app.has_markers
 
-        return {at: [min(end, end_at(at[1], at_ms)) for at_ms in times_ms] for at, (_, end) in edges.items()}
+        rows = [row for row in lags[0].partitions if row.end is not None]
+        return times_ms, {row[:2]: [min(row.end, end_at(row.partition, at_ms)) for at_ms in times_ms] for row in rows}
 
     def allowed_delays(self):
         return {}
@@ -113,15 +115,15 @@ class Watcher:
                     self._event_s += event
             self.app.tick()
 
-    def single_run(self):
+    def single_run(self, clock_error_s=0):
         """Return what a command says that starts now and takes one sample; None if the group cannot be read."""
         monitor = LagMonitor(GroupSelection(), clock=lambda: self.app.now_s)
-        return next(self._sampled(monitor, SimulatedProbes(self.app, True)), None)
+        return next(self._sampled(monitor, SimulatedProbes(self.app, True), clock_error_s), None)
 
-    def _sampled(self, monitor, probes):
+    def _sampled(self, monitor, probes, clock_error_s=0):
         app = self.app
         lags = [] if app.is_coordinator_down else [app.sample()]
-        monitor.add(lags, app.now_s, wall_ms(app.now_s))
+        monitor.add(lags, app.now_s, wall_ms(app.now_s + clock_error_s))
         monitor.probe(lags, probes)
         retention = {TOPIC: RetentionRules(retention_ms=app.retention_s * 1000)}
         for lag in lags:

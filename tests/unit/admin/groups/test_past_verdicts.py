@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from support.ordinary_site.simulated.application import LIBRDKAFKA
 from support.ordinary_site.simulated.habit_stories import HABITUAL, UNUSUAL
-from support.ordinary_site.simulated.stories import HEALTHY, SICK
+from support.ordinary_site.simulated.stories import HEALTHY, SICK, steady
 from support.ordinary_site.simulated.watcher import Watcher
 
 NEED_SAMPLES = {"catches_up_too_late", "open_transaction", "share_group_gives_up"}
@@ -68,3 +69,21 @@ def test_a_watcher_learns_a_habit(play):
 @pytest.mark.parametrize("story", SICK_AT_ONCE, ids=lambda story: story.play.__name__)
 def test_a_new_command_names_a_sick_application(story):
     assert [fault_missed_by_a_new_command(story, seed) for seed in range(3)] == [None] * 3
+
+
+@pytest.mark.parametrize("error_s", [-300, 20, 150, 600])
+def test_a_wrong_clock_raises_no_alarm(error_s):
+    for seed in range(5):
+        watcher = Watcher(steady, seed)
+        watcher.play(700)
+        assert alarm_in(watcher.single_run(error_s)) is None
+
+
+def test_a_partition_that_a_job_has_left_out_from_its_start_is_named_within_the_patience():
+    def leaves_out_a_partition(app):
+        app.joins, app.habits, app.interval_s, app.committed, app.paused = False, LIBRDKAFKA, 5, {}, {0}
+        yield from steady(app, 1)
+
+    watcher = Watcher(leaves_out_a_partition, 0)
+    watcher.play(100)
+    assert watcher.single_run().warnings == ["Group app does not read 1 partition"]
