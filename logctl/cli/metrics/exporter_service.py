@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import math
 from contextlib import closing, suppress
 from typing import Final
@@ -17,6 +16,7 @@ from logctl.common.metrics.process import process_families
 from logctl.services.exporter.model.scope import METADATA, ExportScope
 from logctl.services.exporter.server.exporter import ClusterExporter
 from logctl.services.exporter.server.filter_check import filter_warnings
+from logctl.services.exporter.server.memory import CycleCollector, tune_allocation
 from logctl.services.exporter.server.reading import ClusterReader, ClusterReading, checked_metadata
 from logctl.services.runtime.listening import local_url
 from logctl.services.runtime.process import Problem, Service
@@ -24,7 +24,6 @@ from logctl.services.runtime.process import Problem, Service
 _PROBE_INTERVAL_S: Final = 5.0
 _RETRY_INTERVAL_S: Final = 1.0
 _PROBE_TIMEOUT_S: Final = 5.0
-_COLLECT_AFTER_OBJECTS: Final = 500_000
 _RESERVED_SHARE: Final = 0.3
 _MOST_RESERVED_S: Final = 3.0
 """Of a scrape's timeout, for ending the reading and sending the response."""
@@ -41,6 +40,7 @@ class ExporterService:
         self._unchecked_scope: ExportScope | None = scope
         self._timeout_s = timeout_s
         self._exporter = ClusterExporter()
+        self._cycles = CycleCollector()
         self._cluster_error: LogctlError | None = None
         """Of the last probe."""
         self._latest_error: LogctlError | None = None
@@ -48,8 +48,7 @@ class ExporterService:
 
     def serve(self, host: str, port: int) -> None:
         """Raises if the cluster refuses the login at the start, or is not the cluster of the context."""
-        # A reading makes objects without cycles for each partition; the default threshold would scan them many times.
-        gc.set_threshold(_COLLECT_AFTER_OBJECTS)
+        tune_allocation()
         with self._reader, self._service.new_client() as client:
             cluster = Cluster(client)
             self._probe(cluster, is_first=True)
@@ -95,6 +94,7 @@ class ExporterService:
         return "" if error is None else f"the exporter cannot read the cluster's metrics: {error.message}"
 
     def _collect(self, scrape_timeout_s: float = math.inf) -> list[Family]:
+        self._cycles.collect_if_grown()
         reserved_s = min(scrape_timeout_s * _RESERVED_SHARE, _MOST_RESERVED_S)
         reading = self._reader.read(min(self._timeout_s, scrape_timeout_s - reserved_s))
         self._latest_error = reading.failures[METADATA][0] if reading.metadata is None else None
