@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, TypedDict
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.columns import Column
+from logctl.admin.listings.units import duration_text, time_text
 
 if TYPE_CHECKING:
     from logctl.admin.groups.offset_expiry import OffsetExpiry
@@ -21,6 +22,19 @@ class ListedExpiry(TypedDict):
 ExpiryField = Annotated[
     ListedExpiry | None, "the expiry of the offsets; null: the group runs, or the retention is unknown"
 ]
+
+
+def _column(title: str, field: str, text: Callable[[int | None], str | None]) -> Column:
+    def value(group: Mapping[str, Any]) -> int | None:
+        return group["offsets_expiry"][field] if group.get("offsets_expiry") else None
+
+    return Column(title, lambda group: text(value(group)), value=value, wide=True)
+
+
+EXPIRY_COLUMNS: Final = (
+    _column("OFFSETS-EXPIRE", "at_ms", time_text),
+    _column("OFFSETS-RETENTION", "retention_ms", duration_text),
+)
 
 
 def expiry_item(expiry: OffsetExpiry | None) -> ListedExpiry | None:

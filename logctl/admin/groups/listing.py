@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
-from logctl.admin.groups.expiry_listing import ExpiryField, expiry_clauses, expiry_item
+from logctl.admin.groups.expiry_listing import EXPIRY_COLUMNS, ExpiryField, expiry_clauses, expiry_item
 from logctl.admin.listings.cells import places_text
 from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
@@ -157,6 +157,7 @@ DESCRIBED = Listing(
             Column("STATUSES", lambda group: ",".join(status["code"] for status in group["statuses"]) or None),
         ),
         last_columns=_TASK_COLUMNS,
+        last_item_columns=EXPIRY_COLUMNS,
         plain_columns=lambda group: _OF_STREAMS_MEMBERS if group["type"] == "streams" else None,
     ),
     OfCluster,

@@ -24,6 +24,7 @@ class Nested(NamedTuple):
     `last_columns`: further columns of the rows, which CSV has after the item's, so that earlier columns keep their
     places. `plain_columns`: the columns of an item's plain table, or None for the usual columns. `brief`: a text
     that replaces the headline and the plain table on a terminal, or None for an item that is shown in full.
+    `last_item_columns`: further columns of the item, with which a row of CSV ends.
     """
 
     field: str
@@ -36,6 +37,11 @@ class Nested(NamedTuple):
     last_columns: Sequence[Column] = ()
     plain_columns: Callable[[Mapping[str, Any]], Sequence[Column] | None] | None = None
     brief: Callable[[Mapping[str, Any]], str | None] | None = None
+    last_item_columns: Sequence[Column] = ()
+
+    @property
+    def item_columns(self) -> Sequence[Column]:
+        return *self.columns, *self.last_item_columns
 
 
 class Listing(NamedTuple):

@@ -124,6 +124,7 @@ def _chosen(view: View, layout: Layout) -> list[Column]:
     there_are = [*view.columns]
     if view.nested is not None:
         there_are += [*(view.nested.columns if csv else ()), *view.nested.last_columns]
+        there_are += view.nested.last_item_columns if csv else ()
     if layout.columns:
         return [_titled(there_are, title) for title in layout.columns]
     return [column for column in there_are if csv or layout.form is Format.WIDE or not column.wide]
@@ -143,7 +144,7 @@ def sorted_by(view: View, layout: Layout) -> View:
     item."""
     if not layout.sort:
         return view
-    of_items = () if view.nested is None else view.nested.columns
+    of_items = () if view.nested is None else view.nested.item_columns
     last_columns = () if view.nested is None else view.nested.last_columns
     column = _titled([*view.columns, *of_items, *last_columns], layout.sort.removeprefix("-"))
     descending = layout.sort.startswith("-")
@@ -194,7 +195,7 @@ def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
     nested = view.nested
     if nested is None:
         return as_csv(columns, view.items, headers)
-    of_items = [column in nested.columns for column in columns]
+    of_items = [column in nested.item_columns for column in columns]
 
     def rows() -> Iterator[Mapping[str, Any]]:
         for item in view.items:

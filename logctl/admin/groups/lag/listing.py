@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.groups.expiry_listing import ExpiryField, expiry_clauses, expiry_item
+from logctl.admin.groups.expiry_listing import EXPIRY_COLUMNS, ExpiryField, expiry_clauses, expiry_item
 from logctl.admin.groups.lag.words import STALL_ADVICE, Level, Progress, Word, level_of, remedy_of, state_of
 from logctl.admin.groups.listing import GroupStatus, status_items
 from logctl.admin.groups.share_listing import (
@@ -23,7 +23,7 @@ from logctl.admin.groups.share_listing import (
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, frequency, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import count_text, duration_text, rate_count_text, time_text
+from logctl.admin.listings.units import count_text, duration_text, rate_count_text
 from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
@@ -131,11 +131,6 @@ def total_lag_text(group: Mapping[str, Any]) -> str:
     return count_text(group["total_lag"]) + ("+" if is_minimum else "")
 
 
-def _expiry_ms(group: Mapping[str, Any]) -> int | None:
-    at_ms: int | None = (group.get("offsets_expiry") or {}).get("at_ms")
-    return at_ms
-
-
 def time_lag_text(item: Mapping[str, Any]) -> str:
     """Format the time lag of a group or a partition, with '~' before an estimate."""
     return ("~" if item.get("time_lag_is_estimate") else "") + duration_text(item["time_lag_ms"])
@@ -186,6 +181,7 @@ LAG = Listing(
             plain("MEMBERS", "member_count"),
         ),
         last_columns=(*FIGURE_COLUMNS, *WINDOW_COLUMNS, *DETAIL_COLUMNS, _PROGRESS, _ESTIMATE),
+        last_item_columns=EXPIRY_COLUMNS,
         plain_columns=lambda group: _OF_WINDOWS if any(map(figure_texts, group["partitions"])) else None,
     ),
     OfCluster,
@@ -226,7 +222,7 @@ SUMMARY: Final = (
     count("NEVER-COMMITTED", "never_committed_count", wide=True),
     count("LOST", "lost_records", wide=True),
     plain("QUOTA", "quota", wide=True),
-    Column("OFFSETS-EXPIRE", lambda group: time_text(_expiry_ms(group)), value=_expiry_ms, wide=True),
+    *EXPIRY_COLUMNS,
     _ESTIMATE,
 )
 """Of --summary: a row for each group."""
