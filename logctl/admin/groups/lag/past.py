@@ -23,7 +23,7 @@ _RETRY_S: Final = 60.0
 def complete_histories(model: LagModel, probes: ClusterProbes, at_s: float) -> None:
     """Read the past of each lagging group once, and the faults of the cluster that may hold a group up. A group that
     has been watched for a while takes only its habits from the past."""
-    histories = model.histories
+    histories, model.allowed_delays = model.histories, probes.allowed_delays()
     due = {name: history for name, history in histories.items() if history.retry_s <= at_s and _lacks_past(history)}
     suspects = {name: history for name, history in due.items() if _is_suspect(history, model.now_ms)}
     logs = _read_patterns(suspects | {name: due[name] for name in due if not due[name].habits.pattern}, probes, at_s)
@@ -38,7 +38,6 @@ def complete_histories(model: LagModel, probes: ClusterProbes, at_s: float) -> N
             histories[name].habits, histories[name].has_past = history.habits, True
     for name, history in histories.items():
         history.outage = outages.get(name)
-    model.allowed_delays = probes.allowed_delays()
 
 
 def _lacks_past(history: GroupHistory) -> bool:
