@@ -128,7 +128,9 @@ def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: flo
         return verdict._replace(word="behind", reason=reason, progress="overdue", is_pending=False, is_confirmed=True)
     if age_s and verdict.word in (None, "behind", "falling-behind", "stalled", "stopped"):
         reason = f"the unread records are within {allowed}"
-        return LagVerdict("ok", reason, verdict.commit_rate, verdict.produce_rate, progress="delayed")
+        return LagVerdict(
+            "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="delayed"
+        )
     return verdict
 
 

@@ -97,7 +97,7 @@ def _keep_what_is_certain(
     standstill.still_s = max(0.0, past.now_ms - since_ms) / 1000
     if standstill.still_s < PATIENCE_S and not is_recent and past.says_little_of(entry):
         standstill.is_from_start = True
-    elif not is_dated:
+    elif not is_dated and (standstill.still_s > history.allowance_s or len(writes_ms) < _WRITES_NEEDED):
         standstill.earlier_s, standstill.still_s, standstill.is_from_start = standstill.still_s, 0.0, True
         standstill.overtaken = min(standstill.overtaken, 2)
 

@@ -112,7 +112,8 @@ class GroupRules:
             return _EMPTY if entry.end == entry.start else _NO_COMMIT
         if standstill and self._is_unsubscribed(entry):
             reason = f"no member subscribes to the topic, which has {counted(self._unread(entry), 'unread record')}"
-            return LagVerdict("unsubscribed", reason, never=True)
+            is_dropped = not standstill.is_from_start and standstill.still_s >= self._patience_s
+            return LagVerdict("unsubscribed", reason, never=True, progress="lag-growing" if is_dropped else None)
         if verdict := _outside_log(entry):
             return verdict
         if standstill is None:
@@ -342,7 +343,7 @@ class GroupRules:
             reason = f"{unread}; the lag grows, but not yet for longer than a burst of records explains"
             return LagVerdict(None, reason, progress="lag-growing", aging=aging, is_pending=True)
         reason = f"{unread}; a lag trend needs more than one sample"
-        if pace:
+        if pace and still_s:
             reason = f"{unread}; {duration_text(still_s * 1000)} without progress is too short to count as stalled"
         patience_s = self._patience_with(self._rhythm_s(entry))
         is_late = is_overdue and (standstill.overtaken > 1 or still_s >= patience_s * 0.75)

@@ -410,6 +410,7 @@ def _given_up(evidence: Evidence) -> Iterator[Cause]:
 
 
 def _unsubscribed(backlog: Backlog) -> Cause | None:
+    """A topic that the group has lately dropped, and that is still written, may be a mistake in a deployment."""
     left = [judged for judged in backlog.partitions if judged[1].word == "unsubscribed"]
     if not left:
         return None
@@ -417,7 +418,7 @@ def _unsubscribed(backlog: Backlog) -> Cause | None:
     unmeasured = tuple(entry for entry in backlog.unmeasured if entry.topic in topics)
     return cause(
         "group-unsubscribed",
-        "info",
+        "warning" if any(verdict.progress == "lag-growing" for _, verdict in left) else "info",
         f"group {backlog.group}",
         f"Group {backlog.group} is unsubscribed from {listed(topics)}",
         f"no member subscribes, {backlog._replace(unmeasured=unmeasured).unread(left).text}",

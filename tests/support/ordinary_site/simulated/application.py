@@ -67,6 +67,7 @@ class Application:
         self.quota = self.stable = self.gave_up_s = None
         self.is_batch_job = self.is_disk_full = self.is_coordinator_down = self.begins_at_end = False
         self.leaderless, self.shares = set(), {}
+        self.subscribed = (TOPIC,)
         self.delay_s, self.commit_batch, self.commit_error = 0, 1, 0
 
     def write(self, count, age_s=0):
@@ -163,7 +164,19 @@ class Application:
         members, owners = [], {}
         for consumer in consumers:
             owned = tuple(consumer.positions) if state == "Stable" else ()
-            members.append(Member(consumer.name, None, "client", "/h", {TOPIC: owned}, None, 1, self.kind, (TOPIC,)))
+            members.append(
+                Member(
+                    consumer.name,
+                    None,
+                    "client",
+                    "/h",
+                    {self.subscribed[0]: owned},
+                    None,
+                    1,
+                    self.kind,
+                    self.subscribed,
+                )
+            )
             owners.update(dict.fromkeys(owned, members[-1]))
         numbers = [
             n for n, held in enumerate(self.arrivals) if n in owners or n in self.committed or (held and self.committed)

@@ -110,7 +110,17 @@ def dead_instance_of_a_job(app):
     yield FAULT
 
 
+def drops_its_topic(app):
+    yield from steady(app)
+    app.start()
+    app.subscribed = ("other",)
+    for consumer in app.consumers:
+        consumer.positions = {}
+    yield FAULT
+
+
 UNUSUAL = [
+    SickStory(drops_its_topic, ("unsubscribed",), (), False),
     SickStory(job_misses_a_partition, ("stalled",), (), False),
     SickStory(never_works_off_a_pause, ("behind", "falling-behind"), (), False),
     SickStory(delayed_consumer_hangs, ("stalled",), (), False),
