@@ -9,6 +9,7 @@ from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag.measure import GroupLag
 from logctl.admin.groups.lag.reading import lag_of_groups
 from logctl.admin.groups.whole_topics import with_whole_topics
+from logctl.admin.records.sample import Span, glance
 from logctl.admin.timeline.history import first_record_ms, known_edges, partition_names, read_ends, with_remarks
 from logctl.admin.timeline.offsets_topic import read_group_logs
 from logctl.admin.timeline.past_commits import (
@@ -18,6 +19,7 @@ from logctl.admin.timeline.past_commits import (
     position_at,
     unstarted_partitions,
 )
+from logctl.admin.timeline.past_markers import skip_markers
 from logctl.admin.timeline.period import Period
 from logctl.admin.timeline.points import OffsetHistory, history_of
 from logctl.admin.timeline.words import GapReason
@@ -64,6 +66,9 @@ def group_history(
             if times_ms[-1] == present_ms and lag.group.kind != SHARE:
                 offsets[-1] = "no-offset" if (offset := present[place]) is None else offset
         ends, notes = read_ends(cluster, held, times_ms, committed, present_ms, deadline)
+        stable = {place: Span(first, rows[place].end or 0) for place, (first, _) in held.items()}
+        if unchecked := skip_markers(committed, ends, stable, lambda spans: glance(cluster, spans, deadline).found):
+            notes.append(f"the lag in {partition_names(unchecked)} may include transaction markers and aborted records")
     if log and (quiet := fill_quiet_partitions(log, times_ms, committed, ends, present)):
         notes.append(
             f"the lag leaves out {partition_names(quiet)} at times without writes there, for which no commit was read"

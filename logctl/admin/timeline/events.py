@@ -22,9 +22,12 @@ _TOGETHER_MS: Final = 5000
 
 
 class GroupEvent(NamedTuple):
+    """Unless `is_exact`, the event may be older."""
+
     at_ms: int
     kind: EventKind
     detail: str
+    is_exact: bool = True
 
 
 class PartitionEvent(NamedTuple):
@@ -41,10 +44,14 @@ def group_events(log: GroupLog, timeline: Timeline) -> list[GroupEvent]:
     sample."""
     times_ms = [round(sample.at_s * 1000) for sample in timeline.samples]
     places, interval_ms = timeline.places, _commit_interval_ms(log)
+    pause_ms = max(_MIN_STOP_MS, _STOP_INTERVALS * interval_ms)
+    backlogs_ms = list(_backlog_commits_ms(log, timeline, times_ms))
     stops, resumptions = [], []
     for index in range(len(places)):
         for stop, resumption in _stops(log, timeline, index, times_ms):
-            if stop.extent >= max(_MIN_STOP_MS, _STOP_INTERVALS * interval_ms):
+            if stop.extent >= pause_ms and not _waits_for_backlog(
+                log, stop, backlogs_ms, pause_ms, resumption.at_ms if resumption else times_ms[-1]
+            ):
                 stops.append(stop)
                 resumptions += [resumption] if resumption else []
     advances_ms = sorted(at_ms for place in places for at_ms in _advances_ms(log, place))
@@ -83,6 +90,30 @@ def _advances_ms(log: GroupLog, place: TopicPartition) -> list[int]:
     """Return the times of the first commit, and of the commits that moved the position forward."""
     commits = log.commits.get(place, ())
     return [commit.at_ms for n, commit in enumerate(commits) if not n or commit.offset > commits[n - 1].offset]
+
+
+def _backlog_commits_ms(log: GroupLog, timeline: Timeline, times_ms: Sequence[int]) -> Iterator[list[int]]:
+    """Yield for each partition that began with a backlog the times of its advances, until it had caught up."""
+    for index, place in enumerate(timeline.places):
+        advances_ms, offset = [], UNKNOWN
+        for commit in log.commits.get(place, ()):
+            if commit.offset >= timeline.samples[max(0, bisect_right(times_ms, commit.at_ms) - 1)].ends[index]:
+                break
+            if commit.offset > offset:
+                advances_ms.append(commit.at_ms)
+            offset = commit.offset
+        if advances_ms:
+            yield advances_ms
+
+
+def _waits_for_backlog(
+    log: GroupLog, stop: PartitionEvent, backlogs_ms: Sequence[Sequence[int]], pause_ms: float, until_ms: int
+) -> bool:
+    """Return whether the group spent a partition's whole stop on the backlog of partitions that it began later."""
+    commits = log.commits.get(stop.place)
+    later = (times_ms for times_ms in backlogs_ms if commits and times_ms[0] > commits[0].at_ms + pause_ms)
+    busy_ms = sorted(at_ms for times_ms in later for at_ms in times_ms if stop.at_ms <= at_ms <= until_ms)
+    return bool(busy_ms) and all(b - a < pause_ms for a, b in pairwise([stop.at_ms, *busy_ms, until_ms]))
 
 
 def _stops(
@@ -130,7 +161,8 @@ def _event(kind: EventKind, parts: Sequence[PartitionEvent], partitions: int) ->
     else:
         stopped_ms = max(part.extent for part in parts)
         detail = f"in {where}" + (f", after {duration_text(stopped_ms)}" if stopped_ms else "")
-    return GroupEvent(parts[0].at_ms, kind, detail if parts[0].is_exact else f"{detail} (at this time or earlier)")
+    is_exact = parts[0].is_exact
+    return GroupEvent(parts[0].at_ms, kind, detail if is_exact else f"{detail} (at this time or earlier)", is_exact)
 
 
 def _rebalances(log: GroupLog) -> Iterator[GroupEvent]:

@@ -22,6 +22,7 @@ _DAY_MS: Final = 24 * _HOUR_MS
 _SHORTEST_DEFAULT_MS: Final = 60_000
 _MIN_STEP_MS: Final = 100
 _SECONDS: Final = r"\d{1,7}(\.\d*)?"
+_TIME_OF_DAY: Final = r"([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?Z?"
 _ROUND_STEPS_S: Final = (5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200)
 
 
@@ -57,11 +58,19 @@ def round_step_ms(least_ms: float) -> int:
     return next((step_s * 1000 for step_s in _ROUND_STEPS_S if step_s * 1000 >= least_ms), whole_days_ms)
 
 
+def _step_ms(text: str) -> int:
+    """Return the duration of --step, which may be zero. Raises UsageError."""
+    return 0 if 0 in (span_ms(text), span_ms(f"{text}s")) else round(parse_duration_s(text) * 1000)
+
+
 def parse_period(since: str | None, until: str | None, step: str | None) -> Period:
-    """Return the period of these options. Raises UsageError."""
+    """Return the period of these options. A time of day means its latest occurrence in UTC. Raises UsageError."""
     present_ms = now_ms()
 
     def time_ms(text: str) -> int:
+        if clock := re.fullmatch(_TIME_OF_DAY, text):
+            hours, minutes, seconds = map(int, clock.groups("0"))
+            return present_ms - (present_ms - (hours * 3600 + minutes * 60 + seconds) * 1000) % _DAY_MS
         age_ms = span_ms(f"{text}s" if re.fullmatch(_SECONDS, text) else text.removesuffix(" ago"))
         return parse_time_ms(text, expects_past=True) if age_ms is None else max(0, present_ms - round(age_ms))
 
@@ -75,7 +84,7 @@ def parse_period(since: str | None, until: str | None, step: str | None) -> Peri
             f"--since must lie before {'--until' if until else 'the present'}: {time_reading(until_ms - length_ms)}",
             "write the earlier time first, as in --since 3h --until 2h",
         )
-    step_ms = None if step is None else round(parse_duration_s(step) * 1000)
+    step_ms = None if step is None else _step_ms(step)
     if step_ms is not None and not _MIN_STEP_MS <= step_ms <= (length_ms or _HOUR_MS):
         raise UsageError(
             f"--step must be from {_MIN_STEP_MS} ms to the period's length, {duration_text(length_ms or _HOUR_MS)}",

@@ -6,8 +6,9 @@ import textwrap
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.listings.units import count_text, duration_text, iso_time
+from logctl.admin.listings.units import duration_text, iso_time
 from logctl.admin.timeline.chart import Line, Row, TimeChart
+from logctl.admin.timeline.listing import lag_text
 from logctl.admin.timeline.points import OffsetHistory
 from logctl.admin.timeline.words import EXPLANATIONS, EventKind
 from logctl.admin.wording import counted
@@ -33,7 +34,8 @@ def charts_of(history: OffsetHistory) -> list[TimeChart]:
     peak = max(points, key=lambda point: point.lag or 0)
     title = "Lag in records"
     if peak.lag:
-        title += f": peak {peak.lag:,} at {_clock(history, peak.at_ms)}, last {count_text(points[-1].lag)}"
+        title += f": peak {lag_text(peak.lag, any(point.lag_is_minimum for point in points))}"
+        title += f" at {_clock(history, peak.at_ms)}, last {lag_text(points[-1].lag, points[-1].lag_is_minimum)}"
     return [TimeChart(title, times_ms, [Line("lag", "lag", [point.lag for point in points])], marks), rates]
 
 
@@ -48,7 +50,7 @@ def picture(subject: str, history: OffsetHistory, width: int, height: int, is_as
     charts = charts_of(history)
     heading = f"{subject}, {counted(len(history.timeline.places), 'partition')}"
     if len(charts) == 1 and last.lag is not None:
-        heading += f", lag {last.lag:,}"
+        heading += f", lag {lag_text(last.lag, last.lag_is_minimum)}"
     rows: list[Row] = [[(heading, "title")]]
     rows += ([(line, "axis")] for line in wrapped(f"{period}, every {duration_text(history.step_ms)}, by record time"))
     for chart in charts:
@@ -78,6 +80,8 @@ def remarks(history: OffsetHistory) -> Iterator[str]:
         yield f"{'gap' if len(same) == 1 else counted(len(same), 'gap')} {when}: {sentence}"
         if remedy:
             yield f"hint: {remedy}"
+    if partial_ms := [point.at_ms for point in history.points if point.lag_is_minimum]:
+        yield f"note: the lag is a minimum from {_clock(history, partial_ms[0])} to {_clock(history, partial_ms[-1])}"
     yield from (f"note: {note}" for note in history.notes)
 
 

@@ -19,13 +19,15 @@ from logctl.common.errors import LogctlError
 
 
 class Point(NamedTuple):
-    """Sums over the partitions. Rates are records a second since the point before. `gaps`: why a figure is None."""
+    """Sums over the partitions. Rates are records a second since the point before. `gaps`: why a figure is None.
+    `lag_is_minimum`: the lag leaves out a partition that had records but no commit."""
 
     at_ms: int
     produce_rate: float | None
     commit_rate: float | None
     lag: int | None
     gaps: tuple[GapReason, ...]
+    lag_is_minimum: bool = False
 
 
 class Gap(NamedTuple):
@@ -78,21 +80,29 @@ def history_of(times_ms: Sequence[int], ends: Offsets, committed: Offsets, log: 
             produce_rate = _rate(samples[index - 1].ends, sample.ends, times_ms[index] - times_ms[index - 1])
         if committed:
             start = next((n for n in range(index - 1, 0, -1) if commit_gaps[n] != {"read-limit"}), 0)
-            if not (unknown := commit_gaps[index] or commit_gaps[start]):
+            unknown = commit_gaps[index] or commit_gaps[start]
+            if not unknown and _unstarted(samples[start]) - _unstarted(sample):
+                unknown = {"first-commit"}
+            if not unknown:
+                before = [max(0, offset) for offset in samples[start].committed]  # an empty partition is read from 0
                 again = sum(rewound[n] for n in range(start + 1, index + 1))
-                commit_rate = _rate(
-                    samples[start].committed, sample.committed, times_ms[index] - times_ms[start], again
-                )
+                commit_rate = _rate(before, sample.committed, times_ms[index] - times_ms[start], again)
             if not (commit_gaps[index] or end_gaps[index]):
                 lag = sum(max(0, e - c) for c, e in zip(sample.committed, sample.ends, strict=True) if c != UNKNOWN)
             gaps |= unknown
-        points.append(Point(times_ms[index], produce_rate, commit_rate, lag, tuple(sorted(gaps))))
+        is_minimum = lag is not None and bool(_unstarted(sample))
+        points.append(Point(times_ms[index], produce_rate, commit_rate, lag, tuple(sorted(gaps)), is_minimum))
     return OffsetHistory(timeline, points, group_events(log, timeline) if log else ())
 
 
 def known(offset: int | GapReason) -> int:
     """Return the offset, or UNKNOWN for a gap."""
     return offset if isinstance(offset, int) else UNKNOWN
+
+
+def _unstarted(sample: OffsetSample) -> set[int]:
+    """Return the indexes of the partitions that had been written, but had no commit."""
+    return {index for index, offset in enumerate(sample.committed) if offset == UNKNOWN and sample.ends[index]}
 
 
 def _reasons(offsets: Offsets) -> list[set[GapReason]]:

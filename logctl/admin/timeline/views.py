@@ -43,8 +43,17 @@ def _topic_point(point: Point) -> TopicPoint:
 
 def _group_point(point: Point, history: OffsetHistory) -> GroupPoint:
     after_ms = point.at_ms - history.step_ms
-    kinds = dict.fromkeys(event.kind for event in history.events if after_ms < event.at_ms <= point.at_ms)
-    return {**_topic_point(point), "lag": point.lag, "commit_rate": _rounded(point.commit_rate), "events": list(kinds)}
+    kinds = dict.fromkeys(
+        (event.kind, event.is_exact) for event in history.events if after_ms < event.at_ms <= point.at_ms
+    )
+    return {
+        **_topic_point(point),
+        "lag": point.lag,
+        "lag_is_minimum": point.lag_is_minimum,
+        "commit_rate": _rounded(point.commit_rate),
+        "events": [kind for kind, is_exact in kinds if is_exact],
+        "events_or_earlier": [kind for kind, is_exact in kinds if not is_exact],
+    }
 
 
 def _gap(gap: Gap) -> HistoryGap:

@@ -6,12 +6,13 @@ from typing import Final, Literal
 
 EventKind = Literal["stopped", "resumed", "rewound", "rebalanced"]
 GapReason = Literal[
-    "no-offset", "offsets-compacted", "offsets-unreadable", "read-limit", "share-group",
+    "no-offset", "first-commit", "offsets-compacted", "offsets-unreadable", "read-limit", "share-group",
     "records-deleted", "records-compacted", "timestamps", "no-answer",
 ]  # fmt: skip
 
 EXPLANATIONS: Final[dict[GapReason, tuple[str, str | None]]] = {
     "no-offset": ("the group had no committed offset", None),
+    "first-commit": ("a partition's first commit does not show how many records the group had read", None),
     "offsets-compacted": (
         "compaction has removed the commits",
         "to keep later commits longer, raise min.compaction.lag.ms of __consumer_offsets; "

@@ -74,7 +74,8 @@ def lay_out(view: View, layout: Layout) -> None:
         (write_data if layout.form is Format.CSV else write)(laid_out(view, layout, left_out))
     else:
         _write_blocks(view, nested, layout, left_out)
-    for footnote in view.footnotes if layout.form in (Format.TABLE, Format.WIDE) else ():
+    # The footnotes of a chart qualify its figures, so an export of the points has them too.
+    for footnote in view.footnotes if view.picture or layout.form in (Format.TABLE, Format.WIDE) else ():
         flush()
         note(footnote)
     if left_out:

@@ -1,12 +1,18 @@
 """The ends, points, events and periods of a history."""
 
+from types import SimpleNamespace
+
 import pytest
 
+from logctl.admin.records.sample import Span
 from logctl.admin.timeline.group_log import GroupLog, LoggedCommit
 from logctl.admin.timeline.past_commits import fill_quiet_partitions, position_at
 from logctl.admin.timeline.past_ends import Probe, SearchedPartition
+from logctl.admin.timeline.past_markers import skip_markers
 from logctl.admin.timeline.period import Period, parse_period
 from logctl.admin.timeline.points import history_of
+from logctl.admin.timeline.views import history_view
+from logctl.cli.shell.output import Format, Layout, lay_out
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp
 from logctl.common.errors import UsageError
 
@@ -63,7 +69,7 @@ WITH_SILENCE = {at_s: at_s for at_s in range(0, 201, 5) if not 55 < at_s < 125}
 
 def test_a_stall_has_lag_and_events():
     past = history(WITH_SILENCE)
-    assert past.points[9] == (100_000, 1, 0, 45, ())
+    assert past.points[9] == (100_000, 1, 0, 45, (), False)
     assert [event[:2] for event in past.events] == [(55_000, "stopped"), (125_000, "resumed")]
 
 
@@ -79,7 +85,7 @@ def test_a_group_that_commits_rarely_has_not_stopped():
 
 def test_a_rewind_is_an_event_and_no_negative_rate():
     past = history({at_s: at_s - 50 * (at_s >= 95) for at_s in range(0, 201, 5)})
-    assert past.events == [(95_000, "rewound", "by 45 records in orders:0")]
+    assert past.events == [(95_000, "rewound", "by 45 records in orders:0", True)]
     assert past.points[9].commit_rate == 0.5
 
 
@@ -105,3 +111,55 @@ def test_the_default_period_fits_the_age_and_the_partitions():
 def test_a_period_that_makes_no_sense_is_refused(options):
     with pytest.raises(UsageError):
         parse_period(*options)
+
+
+def backfill(until_s=200):
+    """Return the history of a group that reads partition A for 100 s, and then partition B."""
+    commits = {
+        A: [LoggedCommit(at_s * 1000, at_s * 10) for at_s in range(0, 101, 5)],
+        B: [LoggedCommit(at_s * 1000, at_s * 10 - 1000) for at_s in range(105, until_s + 1, 5)],
+    }
+    log, times_ms = GroupLog(commits, [], [(0, 200_000)]), range(0, 200_001, 50_000)
+    committed = {at: [position_at(log, at, ms, commits[at][-1].offset) for ms in times_ms] for at in commits}
+    return history_of(times_ms, {A: [1010] * 5, B: [2000] * 5}, committed, log)
+
+
+def test_a_partition_without_a_commit_makes_the_lag_a_minimum(capsys):
+    past = backfill()
+    assert [point.lag_is_minimum for point in past.points] == [True, True, False, False]
+    assert [point.commit_rate for point in past.points] == [10, 10, None, 10]
+    lay_out(history_view(past, None, "billing"), Layout(Format.CSV))
+    out, err = capsys.readouterr()
+    assert out.splitlines()[1].endswith(",minimum")
+    assert "the lag is a minimum from 00:00:50 to 00:01:40" in err
+
+
+def test_a_partition_has_not_stopped_while_the_next_backlog_is_read():
+    assert backfill().events == []
+    assert {event.kind for event in backfill(until_s=130).events} == {"stopped"}
+
+
+@pytest.mark.parametrize(("transactional", "positions"), [(True, [4, 7, 7]), (False, [1, 1, 1])])
+def test_aborted_records_are_no_lag(transactional, positions):
+    committed, sample = (
+        {A: [1, 1, 1]},
+        SimpleNamespace(records=[SimpleNamespace(offset=7)], transactional=transactional),
+    )
+    assert not skip_markers(committed, {A: [4, 7, 9]}, {A: Span(0, 9)}, lambda spans: {A: sample})
+    assert committed[A] == positions
+
+
+def test_a_stop_before_the_period_is_marked(capsys):
+    lay_out(history_view(history({0: 0}), None, "billing"), Layout(Format.CSV))
+    assert "stopped (or earlier)" in capsys.readouterr().out.splitlines()[1]
+
+
+def test_a_time_of_day_is_its_latest_occurrence(monkeypatch):
+    monkeypatch.setattr("logctl.admin.timeline.period.now_ms", lambda: 25 * 60 * MINUTE)
+    assert parse_period("23:50", "00:10:00", None) == Period(20 * MINUTE, 1450 * MINUTE)
+
+
+@pytest.mark.parametrize("step", ["0", "0s"])
+def test_a_step_of_zero_is_too_short(step):
+    with pytest.raises(UsageError, match="--step must be from 100 ms"):
+        parse_period(None, None, step)
