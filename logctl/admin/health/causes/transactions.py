@@ -12,6 +12,7 @@ from logctl.admin.transactions.blocking import BlockingTransaction
 from logctl.admin.wording import counted, listed
 
 _SHOWN: Final = 5
+_NAMED_GROUPS: Final = 20
 
 
 def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]:
@@ -20,14 +21,17 @@ def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator
     if not unexplained.take_check("open-transactions"):
         return
     by_kind: dict[str, list[Cause]] = {}
-    backlogs = (pair for backlog in evidence.backlogs for pair in backlog.partitions)
-    blocked = {entry[:2] for entry, verdict in backlogs if verdict.word == "blocked"}
+    blocked: dict[tuple[str, int], list[str]] = {}
+    for backlog in evidence.backlogs:
+        for entry, verdict in backlog.partitions:
+            if verdict.word == "blocked":
+                blocked.setdefault(entry[:2], []).append(backlog.group)
     for transaction in evidence.view.transactions:
         if severity := transaction_severity(transaction, evidence.limits):
             causes = by_kind.setdefault("hanging" if transaction.is_hanging else "open", [])
-            is_blocking = any(partition[:2] in blocked for partition in transaction.partitions)
-            level: Level = "warning" if is_blocking and severity.value == "info" else severity.value
-            causes.append(_cause(transaction, level, evidence.now_ms, len(causes) <= _SHOWN))
+            groups = sorted({group for partition in transaction.partitions for group in blocked.get(partition[:2], ())})
+            level: Level = "warning" if groups and severity.value == "info" else severity.value
+            causes.append(_cause(transaction, groups, level, evidence.now_ms, len(causes) <= _SHOWN))
     for causes in by_kind.values():
         shown = len(causes) if len(causes) <= _SHOWN + 1 else _SHOWN
         yield from causes[:shown]
@@ -35,9 +39,12 @@ def transaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator
             yield _merged(causes[shown:])
 
 
-def _cause(transaction: BlockingTransaction, severity: Level, now_ms: int, is_shown: bool) -> Cause:
+def _cause(
+    transaction: BlockingTransaction, groups: Sequence[str], severity: Level, now_ms: int, is_shown: bool
+) -> Cause:
     partitions = transaction.partitions
-    effects = [partition.effect for partition in partitions[:_SHOWN]]
+    effects = [f"blocks {counted(len(groups), 'group')}: {listed(groups, _NAMED_GROUPS)}"] if groups else []
+    effects += [partition.effect for partition in partitions[:_SHOWN]]
     return cause(
         "transaction-hanging" if transaction.is_hanging else "transaction-open",
         severity,

@@ -11,6 +11,9 @@ from support.fakes.scripted_logs import ScriptedLogs
 from support.sessions import session_of
 
 from logctl.admin.changes.snapshot import observe
+from logctl.admin.groups.lag.measure import PartitionLag
+from logctl.admin.groups.lag.verdict import LagVerdict
+from logctl.admin.health.causes.evidence import Backlog
 from logctl.admin.health.checks import find, judge
 from logctl.admin.health.findings import verdict
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
@@ -119,3 +122,11 @@ def test_a_transaction_hangs_only_if_all_coordinators_answered_a_user_who_may_se
 
 def test_stable_partitions_cost_only_their_offsets():
     assert findings(stable=5) == ([], {"ApiVersions", "Metadata", "ListOffsets"})
+
+
+def test_the_cause_names_the_groups_that_its_transaction_blocks():
+    backlogs = [
+        Backlog(group, 1, ((PartitionLag("orders", number, 42, -1, "", 0, 42, 99, None), LagVerdict("blocked", "")),))
+        for group, number in (("fraud", 1), ("billing", 1), ("audit", 0))
+    ]
+    assert causes(view(OPEN), backlogs=backlogs)[0]["effects"][0] == "blocks 2 groups: billing, fraud"
