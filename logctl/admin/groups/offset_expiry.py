@@ -38,6 +38,7 @@ CHECK_DELAY_MS: Final = 600_000
 _TOTAL_BYTES: Final = 8 << 20
 _NEWEST_RECORDS: Final = 200
 _PROBES_PER_PARTITION: Final = 4
+_SEARCHES_AT_ONCE: Final = 64
 _BEFORE_UNREAD_MS: Final = 10_000
 _TIMEOUT_S: Final = 4.0
 _SETTLE_MS: Final = 60_000
@@ -46,11 +47,13 @@ _REUSE_MS: Final = 600_000
 
 class OffsetExpiry(NamedTuple):
     """`since_ms`: the time from which the retention of the group's first offsets counts; None if it is unknown.
-    `is_minimum`: the real time may be later."""
+    `is_minimum`: the real time may be later. `has_new_records`: unread records have arrived since then; this is only
+    searched in the second half of the retention."""
 
     retention_ms: int
     since_ms: int | None = None
     is_minimum: bool = False
+    has_new_records: bool = False
 
     @property
     def at_ms(self) -> int | None:
@@ -191,7 +194,29 @@ def _read_expiries(
         newest = {at: range(scan.first, scan.end)[-_NEWEST_RECORDS:] for at, scan in scans.items()}
         fetch_ranges(cluster, scans, newest, deadline, max_bytes)
         all_together(cluster, [partial(search, at) for at in scans if unresolved(at) and searches])
+        _mark_new_records(cluster, lags, expiries, deadline)
     return expiries
+
+
+def _mark_new_records(
+    cluster: Cluster, lags: Mapping[str, GroupLag], expiries: dict[str, OffsetExpiry], deadline: Deadline
+) -> None:
+    """Set `has_new_records` in the expiries, with one search by time for each group."""
+
+    def search(name: str, since_ms: int) -> None:
+        unread = [entry[:2] for entry in lags[name].partitions if entry.lag]
+        with suppress(LogctlError):
+            answers = search_times(cluster, unread, [since_ms], deadline).values()
+            if any(spot and spot.offset >= 0 for [spot] in answers):
+                expiries[name] = expiries[name]._replace(has_new_records=True)
+
+    searches = [
+        partial(search, name, expiry.since_ms)
+        for name, expiry in expiries.items()
+        if lags[name].total and expiry.since_ms and now_ms() - expiry.since_ms >= expiry.retention_ms / 2
+    ]
+    for start in range(0, len(searches), _SEARCHES_AT_ONCE):
+        all_together(cluster, searches[start : start + _SEARCHES_AT_ONCE])
 
 
 def _read_from(

@@ -145,3 +145,21 @@ def test_an_allowed_delay_decides_the_verdict(cluster: MatrixCluster, logctl: Lo
     assert lag(logctl, name)["progress"] == "delayed"
     logctl("group", "delay", "unset", name)
     assert lag(logctl, name)["diagnosis"] != "ok"
+
+
+def test_a_record_behind_an_older_backlog_makes_the_expiry_a_warning(
+    cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, monkeypatch
+) -> None:
+    name = fresh("plain")
+    monkeypatch.setattr("logctl.admin.groups.offset_expiry._retentions_ms", lambda *_: {name: 1})
+
+    def severities():
+        [report] = run_command("cluster", "health", "-o", "json", "-b", cluster.bootstrap).json["clusters"]
+        return [one["severity"] for one in report["causes"] if one["name"] == f"group-offsets-expiring group {name}"]
+
+    logctl("topic", "create", name, "--partitions", "1")
+    logctl("record", "produce", name, stdin=b"old\n" * 5)
+    logctl("group", "reset", name, "--topic", name, "--to-earliest", "-y")
+    assert severities() == ["info"]
+    logctl("record", "produce", name, stdin=b"new\n")
+    assert severities() == ["warning"]

@@ -40,7 +40,8 @@ def expiring_offsets(evidence: Evidence, backlog: Backlog) -> Cause | None:
             f"{duration_text(expiry.retention_ms)} after the group's last use, which could not be read"
         )
     is_awaited = (
-        group in batch_jobs_in(evidence.mutes)
+        expiry.has_new_records
+        or group in batch_jobs_in(evidence.mutes)
         or any(row.produce_rate or row.progress in ("lag-growing", "delayed", "overdue") for row in verdicts)
         or max(written_ms, default=0) > (expiry.since_ms or evidence.now_ms)
     )
@@ -53,4 +54,5 @@ def expiring_offsets(evidence: Evidence, backlog: Backlog) -> Cause | None:
         f"{backlog.unread(backlog.partitions).text}, {when}",
         hint=_HINT,
         remedies=[read_remedy("print the offsets to save", export)],
+        expires_ms=evidence.now_ms + left_ms,
     )

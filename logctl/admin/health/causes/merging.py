@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from operator import itemgetter
 from typing import Final
 
+from logctl.admin.groups.expiry_listing import time_left_text
 from logctl.admin.health.causes.model import UNCHECKED_MARK, Cause, cause, read_remedy
 from logctl.admin.wording import listed
 
@@ -50,9 +52,22 @@ def split_retired(causes: Sequence[Cause]) -> tuple[list[Cause], list[str]]:
             count = sum(note["extent"] for note in notes)
             names = [_group_of(note) for note in notes if note["subject"] != "cluster"][:_NAMES_PER_LINE]
             more = f" and {count - len(names):,} more" if count > len(names) else ""
-            lines.append(f"{count:,} groups {_PLURAL_TITLES[kind]}: {', '.join(names)}{more}")
+            lines.append(f"{count:,} groups {_PLURAL_TITLES[kind]}: {', '.join(names)}{more}{_expiry_advice(notes)}")
             others = [entry for entry in others if entry not in notes]
     return others, lines
+
+
+def _first_expiry_ms(causes: Sequence[Cause]) -> int | None:
+    return min(filter(None, (entry.get("expires_ms") for entry in causes)), default=None)
+
+
+def _expiry_advice(notes: Sequence[Cause]) -> str:
+    if (first_ms := _first_expiry_ms(notes)) is None:
+        return ""
+    return (
+        f"; the first {time_left_text(first_ms - time.time() * 1000, is_minimum=False)}. Run the consumers, or save "
+        "the offsets with `logctl group reset GROUP --all-topics --to-current --export`"
+    )
 
 
 def _merged(causes: Sequence[Cause]) -> Cause:
@@ -68,6 +83,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         effects=_group_lines(causes) if not is_note or kind in _DETAILED_KINDS else (),
         remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
         extent=len(causes),
+        expires_ms=_first_expiry_ms(causes),
     )
 
 

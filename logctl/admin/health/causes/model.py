@@ -78,6 +78,7 @@ class Cause(TypedDict):
     title: str
     detail: str
     since_ms: Annotated[int | None, "when the fault began, in ms since 1970; null: unknown"]
+    expires_ms: Annotated[int | None, "when a group's offsets may expire, in ms since 1970; null for other causes"]
     effects: Annotated[list[str], "symptoms of the problem: the health findings that result from it"]
     hint: Annotated[str, "advice on fixing the problem by hand"]
     remedies: Annotated[list[Remedy], "commands that help to fix the problem, the best first"]
@@ -99,6 +100,7 @@ def cause(
     effects: Iterable[str] = (),
     remedies: Iterable[Remedy] = (),
     since_ms: int | None = None,
+    expires_ms: int | None = None,
     variant: str = "",
     extent: int = 1,
 ) -> Cause:
@@ -111,6 +113,7 @@ def cause(
         "title": title,
         "detail": detail,
         "since_ms": since_ms,
+        "expires_ms": expires_ms,
         "effects": list(effects),
         "hint": hint,
         "remedies": list(remedies),

@@ -29,6 +29,7 @@ from logctl.admin.health.causes.backlogs import UnassignedGroups
 from logctl.admin.health.causes.diagnosis import causes_of
 from logctl.admin.health.causes.evidence import GROUPS, EmergencyLimits, Evidence, RetentionRules
 from logctl.admin.health.causes.listing import HEALTH, health_item
+from logctl.admin.health.causes.merging import split_retired
 from logctl.admin.health.causes.mutes import Mute
 from logctl.admin.health.causes.services import ServiceCode
 from logctl.admin.health.findings import FindingSeverity, HealthFinding
@@ -332,3 +333,17 @@ def test_the_expiry_of_offsets_is_announced(stopped_h, age_h, is_muted, expected
         mutes={mute.name: mute} if is_muted else {},
     )
     assert [(cause["severity"], cause["title"]) for cause in found if cause["kind"] != "group-stopped"] == expected
+
+
+def test_new_records_make_an_expiry_a_warning_and_merged_notes_give_the_first_time(monkeypatch):
+    monkeypatch.setattr("time.time", lambda: NOW_MS / 1000)
+    stopped = backlog("stopped", member=None, rates=(0.0, 0.0), age_ms=200 * HOUR_MS)
+    expiries = {
+        f"g{n}": OffsetExpiry(168 * HOUR_MS, NOW_MS - (157 + n) * HOUR_MS, has_new_records=n == 0) for n in range(9)
+    }
+    others, lines = split_retired(
+        causes(backlogs=[stopped._replace(group=name) for name in expiries], offset_expiries=expiries)
+    )
+    assert [(cause["severity"], cause["subject"]) for cause in others] == [("warning", "group g0")]
+    assert "the first in 3 h" in lines[0]
+    assert "--export" in lines[0]
