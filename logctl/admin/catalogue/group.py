@@ -11,7 +11,7 @@ from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.groups.lag.alerts import FailOn, alerts
+from logctl.admin.groups.lag.alerts import FailOn, alerts, lag_with_blocked
 from logctl.admin.groups.lag.listing import LAG, LaggingGroup
 from logctl.admin.groups.listing import (
     DESCRIBED,
@@ -256,11 +256,12 @@ class GroupLagFacts(TypedDict):
 
 def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
     is_unknown = row["awaits_first_commit"] or any(partition["end"] is None for partition in row["partitions"])
+    records, time_ms = lag_with_blocked(row)
     return {
         "group": row["name"],
-        "records": None if is_unknown else row["total_lag"],
-        "records_at_least": row["total_lag"] or 0,
-        "time_ms": None if is_unknown else row["time_lag_ms"],
+        "records": None if is_unknown else records,
+        "records_at_least": records or 0,
+        "time_ms": None if is_unknown else time_ms,
         "unknown": row["unknown_count"],
         "members": row["member_count"],
         "topics": sorted({partition["topic"] for partition in row["partitions"]}),

@@ -66,13 +66,10 @@ class Alerts(NamedTuple):
         return not self.holds(group) and False not in self._answers(group)
 
     def _answers(self, group: Mapping[str, Any]) -> tuple[bool | None, bool | None]:
-        """Return whether the group meets each limit; None if that is unknown. Blocked records count as lag, and their
-        transaction's age as its time."""
-        lag, time_lag_ms = group["total_lag"], group["time_lag_ms"]
+        """Return whether the group meets each limit; None if that is unknown."""
+        lag, time_lag_ms = lag_with_blocked(group)
         if not group["partition_count"]:
             return self.lag is None, self.time_lag is None
-        if group["blocked_ms"] is not None:
-            lag, time_lag_ms = (lag or 0) + group["blocked_records"], max(time_lag_ms or 0, group["blocked_ms"])
         is_time_open = group["time_lag_is_minimum"] or (time_lag_ms is None and bool(lag))
         return _meets(self.lag, lag, group["total_lag_is_minimum"]), _meets(self.time_lag, time_lag_ms, is_time_open)
 
@@ -89,6 +86,14 @@ class Alerts(NamedTuple):
 def alerts(lag: str | None, time_lag: str | None, fail_on: FailOn | None) -> Alerts:
     """Parse the values of --lag, --time-lag and --fail-on. Raises UsageError."""
     return Alerts(_limit("--lag", lag, _count), _limit("--time-lag", time_lag, _milliseconds), fail_on)
+
+
+def lag_with_blocked(group: Mapping[str, Any]) -> tuple[int | None, int | None]:
+    """Return a listed group's lag and time lag. Blocked records count as lag, with their transaction's age."""
+    lag, time_lag_ms = group["total_lag"], group["time_lag_ms"]
+    if group["blocked_ms"] is None:
+        return lag, time_lag_ms
+    return (lag or 0) + group["blocked_records"], max(time_lag_ms or 0, group["blocked_ms"])
 
 
 def worst_first(group: Mapping[str, Any]) -> tuple[float, float]:

@@ -106,7 +106,7 @@ class LaggingGroup(TypedDict):
     partition_count: int
     unknown_count: Annotated[int, "number of partitions whose committed offset or end offset is unknown"]
     never_committed_count: Annotated[int, "number of partitions with records in which the group has no offset"]
-    awaits_first_commit: Annotated[bool, "whether such a partition has received records since a member got it"]
+    awaits_first_commit: Annotated[bool, "whether such a partition has received records that the group has to read"]
     lost_records: Annotated[int, "number of records that were deleted before the group had read them"]
     quota: Annotated[str | None, "the quota that holds the group back"]
     share: Annotated[ShareFigures | None, "the state of a share group's records; null for other groups"]
@@ -243,6 +243,9 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
     lag, verdict = judged.found, judged.verdict
     rows = list(zip(lag.partitions, judged.partitions, strict=True))
     ages = [age for entry, _ in rows if (age := _time_lag_ms(entry, now_ms)) is not None]
+    age_ms = max(ages, default=0 if lag.total == 0 else None) if _all_ages(lag.partitions) else None
+    waited_ms = round(max(waits_without_offset_s(judged).values(), default=0) * 1000)
+    is_wait_longer = waited_ms > max(ages, default=0)
     of_worst = (entry for entry, row in rows if (row.word, row.progress) == (verdict.word, verdict.progress))
     unmeasured = [entry for entry in lag.partitions if entry.is_unmeasured]
     reason, remedy = _reason(verdict, lag.partitions), _remedy(lag, next(of_worst, None), verdict)
@@ -256,8 +259,8 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
         "total_lag": lag.total,
         "total_lag_is_minimum": bool(unmeasured),
         "total_uncommitted_lag": None if lag.total is None else lag.total + lag.held_back,
-        "time_lag_ms": max(ages, default=0 if lag.total == 0 else None) if _all_ages(lag.partitions) else None,
-        "time_lag_is_estimate": _is_oldest_estimated(lag.partitions),
+        "time_lag_ms": waited_ms if is_wait_longer else age_ms,
+        "time_lag_is_estimate": is_wait_longer or _is_oldest_estimated(lag.partitions),
         "time_lag_is_minimum": bool(unmeasured) or any(entry.share.front_until is not None for entry in lag.partitions),
         **_speed(verdict),
         "verdict": level_of(verdict.word),
@@ -272,7 +275,8 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
         "unknown_count": sum(entry.lag is None for entry, _ in rows),
         "never_committed_count": sum(entry.committed is None for entry in unmeasured),
         "awaits_first_commit": any(
-            entry.committed is None and (row.is_pending or row.word == "stalled") for entry, row in rows
+            entry.committed is None and (row.is_pending or row.word == "stalled" or row.still_s > 0)
+            for entry, row in rows
         ),
         "lost_records": sum(entry.lost for entry in lag.partitions),
         "quota": judged.quota,
@@ -282,6 +286,12 @@ def group_item(judged: JudgedGroup, now_ms: int, summary: bool, expiry: OffsetEx
         "statuses": status_items(lag.statuses),
         "partitions": [] if summary else [_row(lag, entry, row_verdict, now_ms) for entry, row_verdict in rows],
     }
+
+
+def waits_without_offset_s(judged: JudgedGroup) -> dict[tuple[str, int], float]:
+    """Return how long records have at least waited in the partitions in which the group has no offset."""
+    rows = zip(judged.found.partitions, judged.partitions, strict=True)
+    return {entry[:2]: row.still_s for entry, row in rows if row.still_s > 0 and entry.committed is None}
 
 
 def _reason(verdict: LagVerdict, partitions: Sequence[PartitionLag]) -> str:

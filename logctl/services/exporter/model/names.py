@@ -55,7 +55,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "kafka_consumergroup_lag_sum": (_GROUP_TOPIC, "The group's lag in the topic's partitions with a committed offset."),
     "logctl_consumergroup_held_back_records": (_GROUP_TOPIC, "Unread records held back by open transactions."),
     "logctl_consumergroup_lag_seconds": (_GROUP_PARTITION, "Age in seconds of the oldest unread record; 0 if no lag."),
-    "logctl_consumergroup_max_lag_seconds": (_GROUP, "Age of the group's oldest unread record in any partition."),
+    "logctl_consumergroup_max_lag_seconds": (
+        _GROUP,
+        "Age of the group's oldest unread record in any partition; a minimum where the group has no offset.",
+    ),
     "logctl_consumergroup_partitions_with_estimated_age": (
         _GROUP_TOPIC,
         "Partitions whose lag in seconds is an estimate; absent if there are none.",

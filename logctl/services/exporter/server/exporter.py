@@ -77,7 +77,7 @@ class ClusterExporter:
             *verdict_families(reading.judged, reading.retention, int(reading.began_s * 1000)),
             *share_families((lag for lag in reading.lags if lag.group.kind == SHARE), commits.dead_letter_topics),
             *streams_families(commits.groups, commits.statuses),
-            *(time_lag_families(topics, end_ms, self._lines) if TIME_LAG in reading.parts else ()),
+            *(time_lag_families(topics, reading.judged, end_ms, self._lines) if TIME_LAG in reading.parts else ()),
         ]
 
     def _own_families(self, reading: ClusterReading) -> list[Family]:

@@ -10,7 +10,9 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag.declared import DELAYS
+from logctl.admin.groups.lag.listing import waits_without_offset_s
 from logctl.admin.groups.lag.measure import GroupLag, PartitionLag
+from logctl.admin.groups.lag.model import JudgedGroup
 from logctl.client.admin.group_kinds import Group
 from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family
@@ -83,12 +85,16 @@ def _uncommitted_lag(row: PartitionLag) -> int | None:
     return row.reported if row.lag is None or row.log_end is None else row.lag + row.held_back
 
 
-def time_lag_families(topics: Iterable[TopicLag], now_ms: int, lines: PartitionLines) -> list[Family]:
-    """The largest age of a group is absent if one of its ages is."""
+def time_lag_families(
+    topics: Iterable[TopicLag], judged: Iterable[JudgedGroup], now_ms: int, lines: PartitionLines
+) -> list[Family]:
+    """Return the ages. The largest age of a group is absent if one of its ages is. A standstill in a partition without
+    an offset counts as an estimated age."""
     ages, largest = family("logctl_consumergroup_lag_seconds"), family("logctl_consumergroup_max_lag_seconds")
     undated = family("logctl_consumergroup_partitions_without_timestamp")
     estimated = family("logctl_consumergroup_partitions_with_estimated_age")
     by_group: dict[str, list[float | None]] = {}
+    estimates: Counter[tuple[str, str]] = Counter()
     unmeasured = 0
     for labels, rows, partitions, lags in topics:
         ages_s = [
@@ -98,10 +104,17 @@ def time_lag_families(topics: Iterable[TopicLag], now_ms: int, lines: PartitionL
         lines.add(ages, labels, partitions, ages_s)
         by_group.setdefault(labels[0], []).extend(ages_s)
         if any(lags):
-            estimated.add(sum(row.is_age_estimated for row in rows) or None, *labels)
+            estimates[labels] = sum(row.is_age_estimated for row in rows)
             ageless = [row for row in rows if row.oldest_ms is None and row.lag and row.start != row.end]
             undated.add(sum(row.oldest_offset is not None for row in ageless) or None, *labels)
             unmeasured += sum(row.oldest_offset is None for row in ageless)
+    for judged_group in judged:
+        group = judged_group.found.group.name
+        for (topic, _), waited_s in waits_without_offset_s(judged_group).items():
+            by_group.setdefault(group, []).append(round(waited_s, 3))
+            estimates[group, topic] += 1
+    for labels, count in estimates.items():
+        estimated.add(count or None, *labels)
     for group, of_group in by_group.items():
         largest.add(None if None in of_group else max(filter(None, of_group), default=0), group)
     return [ages, largest, undated, estimated, family("logctl_exporter_unmeasured_positions").add(unmeasured)]

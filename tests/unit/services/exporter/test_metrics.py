@@ -89,7 +89,7 @@ def test_the_lag_is_that_of_group_lag_and_a_sum_needs_every_partition() -> None:
         entries.append(StoredOffset(3, 1))  # of an earlier topic with this name
         commits = GroupCommits({"billing": group_with()}, {"billing": {"t": entries, "deleted": entries}}, {})
         lags, lines = topic_lags(sample_of(commits, {"t": topic}, ends)), PartitionLines()
-        metrics = Scrape(render(lag_families(lags, lines) + time_lag_families(lags, 0, lines)).decode())
+        metrics = Scrape(render(lag_families(lags, lines) + time_lag_families(lags, [], 0, lines)).decode())
         expected = [None if row.lag is None else row.lag + row.held_back for row in rows]
         assert [metrics.value("kafka_consumergroup_lag", partition=row.partition) for row in rows] == expected
         assert metrics.value("kafka_consumergroup_lag_sum") == (None if None in expected else sum(expected))
