@@ -119,6 +119,7 @@ def test_a_classic_group_is_described_with_what_its_members_read(
         assert described == {
             "name": group, "type": "classic", "state": "Stable", "protocol_type": "consumer", "assignor": "range",
             "coordinator": {"id": 1, "address": bootstrap}, "epoch": None, "assignment_epoch": None, "statuses": [],
+            "offsets_expiry": None,
         }  # fmt: skip
 
 
@@ -228,6 +229,7 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
     [row] = csv.DictReader(io.StringIO(logctl("group", "lag", group, "-o", "csv").out))
     assert row.pop("metadata").startswith("noted")  # librdkafka has been seen to add a zero byte
     assert int(row.pop("time_lag")) >= 0
+    assert int(row.pop("offsets_expire")) == outcome["groups"][0]["offsets_expiry"]["at_ms"]
     assert row == {
         "group": group, "topic": pair, "partition": "0", "committed": "1", "start": "0", "end": "3", "log_end": "3",
         "lag": "2", "reads": "", "writes": "", "catch_up": "", "verdict": "stopped", "client_id": "",
@@ -236,6 +238,7 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
         "type": "classic", "state": "Empty", "total_lag": "2", "members": "0", "uncommitted_lag": "2", "waits_for": "",
         "waiting": "", "in_flight": "", "redelivered": "", "window": "", "front": "", "available_again": "",
         "window_limit": "", "shared_by": "", "front_state": "", "front_member": "", "front_until": "", "given_up": "",
+        "time_lag_estimate": "", "offsets_retention": "604800000",
     }  # fmt: skip
     assert logctl("group", "lag", group, "--no-headers").out.splitlines()[2].split()[:5] == [pair, "0", "1", "3", "2"]
 
