@@ -112,7 +112,9 @@ def _between_runs(verdict: LagVerdict) -> LagVerdict:
     if verdict.word != "stopped" and verdict.is_confirmed:
         return verdict
     reason = "the records wait for the group's next run"
-    return LagVerdict("ok", reason, verdict.commit_rate, verdict.produce_rate, progress="between-runs")
+    return LagVerdict(
+        "ok", reason, verdict.commit_rate, verdict.produce_rate, still_s=verdict.still_s, progress="between-runs"
+    )
 
 
 def _with_allowed_delay(verdict: LagVerdict, entry: PartitionLag, allowed_s: float, now_ms: int) -> LagVerdict:

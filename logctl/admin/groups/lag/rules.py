@@ -217,7 +217,7 @@ class GroupRules:
             return None
         if self._is_between_runs:
             reason = f"the records wait for the next run; the group usually pauses for {_text(self._habits.absence_s)}"
-            return LagVerdict("ok", reason, progress="between-runs")
+            return LagVerdict("ok", reason, still_s=still_s, progress="between-runs")
         if entry.lag is None and not is_confirmed:
             return _NO_COMMIT
         unread = self._unread(entry)
