@@ -124,6 +124,8 @@ def _earlier_lags(lag: GroupLag, past: GroupPast) -> Iterator[tuple[int, GroupLa
         rows = []
         for place, entry in zip(places, lag.partitions, strict=True):
             owner = members.get(entry.member.member_id, stand_in) if entry.member else stand_in
+            if entry.committed is not None and not entry.member:
+                owner = owner or next(iter(members.values()), None)  # a member may since have dropped the topic
             if entry.committed is None and at_ms < joined_ms + _JOIN_MS and (is_started or at_ms >= joined_ms):
                 owner = None
             end = past.ends[place][number] if place in past.ends else UNKNOWN

@@ -112,7 +112,7 @@ def dead_instance_of_a_job(app):
 
 def drops_its_topic(app):
     yield from steady(app)
-    app.start()
+    app.rebalance(3)
     app.subscribed = ("other",)
     for consumer in app.consumers:
         consumer.positions = {}
