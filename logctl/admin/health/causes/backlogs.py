@@ -137,7 +137,7 @@ def _is_committing(lag: GroupLag, verdicts: Sequence[LagVerdict]) -> bool:
 
 def _is_behind(entry: PartitionLag, verdict: LagVerdict) -> bool:
     if verdict.word == "ok":
-        return verdict.progress in ("between-runs", "delayed") or verdict.aging > 0
+        return verdict.progress is not None or verdict.aging > 0
     if entry.may_be_markers:
         return False
     return (

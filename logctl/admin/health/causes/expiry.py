@@ -42,7 +42,9 @@ def expiry_threats(
         if rules is None or not rules.deletes or verdict.word == "unsubscribed":
             continue
         is_known = verdict.word is not None
-        if by_time := _by_time(entry, verdict, rules.retention_ms, now_ms):
+        is_reading = verdict.progress == "waiting" or (verdict.commit_rate and verdict.progress != "delayed")
+        aged = verdict._replace(aging=1.0) if is_single_run and is_reading else verdict  # the past shows no aging
+        if by_time := _by_time(entry, aged, rules.retention_ms, now_ms):
             reading_ms = 1000 * (entry.lag or 0) / verdict.commit_rate if verdict.aging and verdict.commit_rate else 0
             has_aged = is_single_run and now_ms - (entry.oldest_ms or 0) <= 2 * rules.retention_ms
             threats.append(by_time._replace(is_confirmed=is_known or has_aged or reading_ms > (by_time.left_ms or 0)))
@@ -58,7 +60,7 @@ def notice_ms(limit_ms: int) -> float:
 
 def _unread_share(verdict: LagVerdict) -> float:
     """Return the share of the produced records that the group does not read; 1 for a group without progress."""
-    if verdict.aging and verdict.word == "ok":
+    if verdict.word == "ok" and (verdict.aging or verdict.catch_up_s is not None):
         return 0.0
     if not verdict.commit_rate:
         return 1.0

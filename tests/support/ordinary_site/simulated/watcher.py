@@ -74,7 +74,7 @@ class Statement(NamedTuple):
         return any("to_offset" in remedy["arguments"] for cause in self.causes for remedy in cause["remedies"])
 
 
-def statement_of(monitor, lag, now_ms, retention=None, is_batch_job=False):
+def statement_of(monitor, lag, now_ms, retention=None, is_batch_job=False, is_single_run=False):
     judged = monitor.judge(lag)
     backlogs = backlogs_of([judged])
     if is_batch_job:
@@ -82,7 +82,15 @@ def statement_of(monitor, lag, now_ms, retention=None, is_batch_job=False):
         judged, monitor.batch_jobs = monitor.judge(lag), ()
     shares = [lag] if lag.group.kind == SHARE else []
     causes = group_causes(
-        Evidence(SOUND, [], now_ms, backlogs=backlogs, retention=retention or {}, share_groups=shares)
+        Evidence(
+            SOUND,
+            [],
+            now_ms,
+            backlogs=backlogs,
+            retention=retention or {},
+            share_groups=shares,
+            is_single_run=is_single_run,
+        )
     )
     return Statement(judged, [cause for cause in causes if not (is_batch_job and cause["kind"] == "group-stopped")])
 
@@ -127,4 +135,4 @@ class Watcher:
         monitor.probe(lags, probes)
         retention = {TOPIC: RetentionRules(retention_ms=app.retention_s * 1000)}
         for lag in lags:
-            yield statement_of(monitor, lag, wall_ms(app.now_s), retention, app.is_batch_job)
+            yield statement_of(monitor, lag, wall_ms(app.now_s), retention, app.is_batch_job, not monitor.is_watcher)
