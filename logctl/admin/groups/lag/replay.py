@@ -65,6 +65,9 @@ def replayed(present: GroupHistory, past: GroupPast, trend_s: float = TREND_S) -
             Paces(history, trend_s).keep_slow()
     history.add(now_s, lag)
     history.watched_since_s, history.has_past = now_s, True
+    if lag.group.members:
+        ages_s = [(past.now_ms - change.at_ms) / 1000 for change in past.log.changes if change.members]
+        history.rebalances.suspect(ages_s, lag.group.is_rebalancing)
     writes_ms = {entry[:2]: past.write_times_ms(entry) for entry in lag.partitions}
     all_ms = set().union(*writes_ms.values())
     active_ms = max([history.habits.pattern.active_ms, *all_ms])

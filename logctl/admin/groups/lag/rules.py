@@ -60,6 +60,7 @@ _IDLE: Final = _ALL_READ._replace(commit_rate=0.0, produce_rate=0.0)
 _KEEPS_UP: Final = LagVerdict("ok", "the group keeps up: its commit interval explains its lag")
 _LEFTOVER: Final = LagVerdict("ok", "the consumer always leaves so few records uncommitted")
 _BETWEEN_REBALANCES: Final = LagVerdict("behind", "the group keeps rebalancing", progress="rebalancing")
+_OFTEN_REBALANCED: Final = LagVerdict(None, "the group has lately rebalanced again and again", is_pending=True)
 _EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset", progress="never-committed")
 _NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
@@ -96,6 +97,8 @@ class GroupRules:
         for index, entry in enumerate(self._rows):
             pace = self._paces.by_index.get(index)
             verdict = self._verdict(index, entry, pace)
+            if self._history.rebalances.is_suspected and verdict.word == "ok" and entry.lag:
+                verdict = _OFTEN_REBALANCED
             if pace:
                 verdict = self._with_rates(verdict, index, entry, pace)
             verdicts.append(self._with_transaction(verdict, entry) if entry.held_back else verdict)

@@ -8,8 +8,8 @@ from support.ordinary_site.simulated.habit_stories import HABITUAL, UNUSUAL
 from support.ordinary_site.simulated.stories import HEALTHY, SICK, steady
 from support.ordinary_site.simulated.watcher import Watcher
 
-NEED_SAMPLES = {"catches_up_too_late", "open_transaction", "share_group_gives_up"}
-"""These have only old timestamps, a transaction that the simulation does not describe, or no commits."""
+NEED_SAMPLES = {"open_transaction", "share_group_gives_up"}
+"""These have a transaction that the simulation does not describe, or no commits."""
 SICK_AT_ONCE = [story for story in (*SICK, *UNUSUAL) if story.play.__name__ not in NEED_SAMPLES]
 
 
@@ -87,3 +87,16 @@ def test_a_partition_that_a_job_has_left_out_from_its_start_is_named_within_the_
     watcher = Watcher(leaves_out_a_partition, 0)
     watcher.play(100)
     assert watcher.single_run().warnings == ["Group app does not read 1 partition"]
+
+
+def test_the_pauses_of_endless_rebalances_are_not_taken_for_a_habit():
+    def commits_between_rebalances(app):
+        app.interval_s, app.capacity = 1, 10_000
+        app.start()
+        while True:
+            app.rebalance(45)
+            yield 48
+
+    watcher = Watcher(commits_between_rebalances, 0)
+    watcher.play(10 * 48 + 35)
+    assert watcher.single_run().judged.verdict.word is None
