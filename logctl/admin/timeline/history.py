@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from logctl.admin.timeline.end_search import search_times
-from logctl.admin.timeline.past_commits import (
-    Offsets,
-)
+from logctl.admin.timeline.past_commits import Offsets
 from logctl.admin.timeline.past_ends import SearchedPartition, probe_pauses
 from logctl.admin.timeline.period import Period
 from logctl.admin.timeline.points import OffsetHistory, history_of, known
