@@ -38,6 +38,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, is_read_only_shell, recorded_target, refuse_empty_variables
 from logctl.admin.plugins import hooks, service_commands
 from logctl.admin.rules.applicable import ruling_contexts
+from logctl.admin.sharing.topics import discover_ahead
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, StalePlan, Unreachable, UsageError
@@ -159,7 +160,8 @@ class ChangeRun:
                 message = "the rules cannot be overridden without the audit journal, which keeps the reason"
                 raise Declined(message, "unset LOGCTL_JOURNAL")
             return None
-        from logctl.admin.changes.journal import Invocation, Journal
+        from logctl.admin.changes.journal import Invocation
+        from logctl.admin.changes.team.journals import journal_to_write
 
         session, target = self.session, self.session.target
         circumstances = Invocation(
@@ -174,8 +176,8 @@ class ChangeRun:
             broken_rules=broken_rules,
         )
         if self.origin.resumes is not None:
-            return Journal().resume(self.origin.resumes, circumstances)
-        return Journal().begin(self.whole_plan, circumstances)
+            return journal_to_write(session).resume(self.origin.resumes, circumstances)
+        return journal_to_write(session).begin(self.whole_plan, circumstances)
 
 
 def plan_change(session: Session, operation: Operation | Unresolved, origin: Origin = UNNAMED) -> ChangeRun:
@@ -184,7 +186,10 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
     if isinstance(operation, Unresolved):
         operation = operation.resolve(session)
         operation.check()
-    snapshot = observe(session, operation.wants())
+    wants = operation.wants()
+    if not wants.needs_no_broker:
+        discover_ahead(session.cluster, session.deadline)
+    snapshot = observe(session, wants)
     began_s = time.monotonic()
     plan = operation.plan(snapshot)
     session.deadline.extend(time.monotonic() - began_s)  # the timeout is for the cluster, not for the planner

@@ -59,6 +59,8 @@ class JournalledPlan:
         self.undoes: str | None = planned.get("undoes")
         self.part_of: str | None = planned.get("part_of")
         self.document: Mapping[str, Any] = planned["plan"]
+        self.is_foreign = bool(planned.get("foreign"))
+        """The plan was read from a shared cluster, so nothing in it can be trusted."""
         self.steps: dict[int, StepRecord] = {}
         self.verified: dict[Resource, State] = {}
         self.restored: set[str] = set()
@@ -280,6 +282,8 @@ def _taken_in(records: dict[str, JournalledPlan], entry: Mapping[str, Any]) -> b
     try:
         if entry["event"] == "planned":
             records[plan_id] = JournalledPlan(plan_id, entry)
+        elif plan_id not in records and "key" in entry:
+            return True  # this machine has continued a plan that only its shared cluster has
         else:
             records[plan_id].add(entry)
     except (LookupError, TypeError, ValueError, AttributeError):

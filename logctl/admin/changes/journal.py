@@ -29,8 +29,10 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import re
 import secrets
 import time
+import zlib
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
@@ -77,6 +79,13 @@ class Invocation(NamedTuple):
 
 class Journal:
     """The journal in a folder; nothing is made there before the first entry."""
+
+    fault = ""
+    """Why the entries of a shared cluster are incomplete."""
+    skipped = 0
+    """The number of malformed entries in a shared cluster."""
+    open_ids: frozenset[str] = frozenset()
+    """The work that a shared cluster keeps as unfinished."""
 
     def __init__(self, folder: Path | None = None) -> None:
         self.folder = folder or state_home()
@@ -129,8 +138,13 @@ class Journal:
 
     def entries(self) -> Iterator[dict[str, Any] | None]:
         """Yield all entries in the order written; None for a line that cannot be read. Raises UsageError."""
+        return self.entries_from(0)
+
+    def entries_from(self, start: int) -> Iterator[dict[str, Any] | None]:
+        """Yield the entries of the local file, from this byte on."""
         try:
             with self.path.open("rb") as lines:
+                lines.seek(start)
                 for line in lines:
                     if line.strip():
                         yield _read(line)
@@ -274,6 +288,12 @@ class Recording(Recorder):
 def written_by() -> dict[str, Any]:
     """Return the fields that name the author of a journal entry."""
     return {"by": _who(), "pid": os.getpid()}
+
+
+def owner_name(folder: Path) -> str:
+    """Return the name of this user, machine and journal for a lease: letters, digits, '.', '_' and '-'."""
+    who = re.sub(r"[^\w.-]+", "-", _who().partition(" ")[0].replace("@", "-at-"), flags=re.ASCII)
+    return f"{who[:180]}-{zlib.crc32(os.fsencode(folder.absolute())):08x}"
 
 
 def _who() -> str:

@@ -27,7 +27,7 @@ from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.events import Remains, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
-from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.journal import Journal, owner_name
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview import warning_sentences
 from logctl.admin.changes.registry import written_operation
@@ -52,7 +52,7 @@ from logctl.admin.playbooks.events import (
     PlaybookWaits,
     PlaybookWarns,
 )
-from logctl.admin.playbooks.group_lock import held_by_group, owner_name
+from logctl.admin.playbooks.group_lock import held_by_group
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ROLLBACK,

@@ -1,0 +1,29 @@
+"""Chooses the journal for a cluster: this machine's, or the team's. Without sharing, little more is imported."""
+
+from __future__ import annotations
+
+from logctl.admin.changes.journal import Journal
+from logctl.admin.contexts.session import Session
+from logctl.admin.sharing.topics import is_shared
+from logctl.client.routing import Cluster
+
+
+def journal_to_write(session: Session) -> Journal:
+    """Return the journal for a change or a playbook run. A change of a service alone has asked no broker."""
+    if not (session.cluster.cluster_id and is_shared(session.cluster)):
+        return Journal()
+    from logctl.admin.changes.team.publishing import PublishingJournal
+
+    return PublishingJournal(session)
+
+
+def journal_to_read(cluster: Cluster, *, whole: bool = False) -> Journal:
+    """Return this machine's journal, with the team's unfinished work if the cluster is shared. `whole`: with its
+    finished work too, which takes longer as the history grows."""
+    if not is_shared(cluster):
+        return Journal()
+    from logctl.admin.changes.team.merged import MergedJournal
+    from logctl.admin.changes.team.publishing import publish_pending
+
+    publish_pending(cluster)
+    return MergedJournal(cluster, whole=whole)

@@ -1,0 +1,98 @@
+"""One journal of this machine's entries and a cluster's.
+
+An entry that was written on a shared cluster has a `key`: a random name for its *turn*, which is one process's work
+under one id, and its number in that turn. Turns are ordered as they first appear in the cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from heapq import merge
+from typing import Any, Final
+
+from logctl.admin.changes.journal import Journal, owner_name
+from logctl.admin.changes.team.admission import admitted
+from logctl.admin.sharing.lease import lease_owners
+from logctl.admin.sharing.tables import table_of
+from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIENCE_S
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+
+Entry = dict[str, Any]
+
+_FIRST_EVENTS: Final = ("planned", "playbook")
+_LAST_EVENTS: Final = ("ended", "playbook-ended")
+
+
+class MergedJournal(Journal):
+    """The journal as it is when the object is made. `whole`: with the finished work of others."""
+
+    def __init__(self, cluster: Cluster, *, whole: bool) -> None:
+        super().__init__()
+        shared: list[Entry | None] = []
+        for place in (OPEN_WORK, HISTORY) if whole else (OPEN_WORK,):
+            table = table_of(cluster, place)
+            if error := table.refresh(cluster):
+                self.fault = error.message
+            shared += (admitted(entry, cluster.cluster_id or "") if entry else None for _, entry in table.documents())
+            if place == OPEN_WORK:
+                self.open_ids = frozenset(entry["id"] for entry in shared if entry)
+        local = list(super().entries())
+        self.skipped = shared.count(None)
+        self._damaged = local.count(None)
+        self._entries = merged(filter(None, local), filter(None, shared))
+        self._running = self._leased(cluster)
+        if self.fault:
+            cluster.warn_operator(f"the changes of other operators may be missing: {self.fault}")
+
+    def entries(self) -> Iterator[Entry | None]:
+        yield from [None] * self._damaged
+        yield from self._entries
+
+    def is_running(self, plan_id: str) -> bool:
+        return plan_id in self._running or super().is_running(plan_id)
+
+    def _leased(self, cluster: Cluster) -> set[str]:
+        """Return the work whose lease another machine holds. For this machine, its lock decides."""
+        last_events = {entry["id"]: entry["event"] for entry in self._entries if "key" in entry}
+        groups = [LEASE_PREFIX + name for name, event in last_events.items() if event not in _LAST_EVENTS]
+        owners = lease_owners(cluster, groups, Deadline(PATIENCE_S)) if groups else {}
+        if None in owners.values():
+            cluster.warn_operator("a change that is shown as interrupted may be running: its lease cannot be read")
+        own = owner_name(self.folder)
+        return {group.removeprefix(LEASE_PREFIX) for group, owner in owners.items() if owner not in (None, own)}
+
+
+def merged(local: Iterable[Entry], shared: Iterable[Entry]) -> list[Entry]:
+    """Return the entries of each id together, the oldest work first. The cluster's entries never replace or extend a
+    turn of this machine, nor its plan. Entries whose first entry has expired are left out."""
+    own, others = _turns(local), _turns(shared)
+    began_here: list[list[Entry]] = []
+    began_elsewhere: list[list[Entry]] = []
+    for name in own | others:
+        turns = others.get(name, {}) | own.get(name, {})
+        candidates = (*own.get(name, {}).values(), *turns.values())
+        if first := next((turn for turn in candidates if turn[0]["event"] in _FIRST_EVENTS), None):
+            later = [*first[1:], *(entry for turn in turns.values() if turn is not first for entry in turn)]
+            work = [first[0], *(entry for entry in later if entry["event"] not in _FIRST_EVENTS)]
+            (began_elsewhere if first[0].get("foreign") else began_here).append(work)
+    ordered = merge(began_here, sorted(began_elsewhere, key=_time), key=_time)
+    return [entry for work in ordered for entry in work]
+
+
+def _time(work: Sequence[Entry]) -> str:
+    return str(work[0].get("at"))
+
+
+def _turns(entries: Iterable[Entry]) -> dict[str, dict[str, list[Entry]]]:
+    """Group entries by id and turn, without repetitions. An entry without a key continues the last turn."""
+    by_id: dict[str, dict[str, dict[int, Entry]]] = {}
+    for entry in entries:
+        turns = by_id.setdefault(entry["id"], {})
+        turn, _, number = entry.get("key", next(reversed(turns), "")).partition(".")
+        numbered = turns.setdefault(turn, {})
+        numbered.setdefault(int(number) if number else len(numbered), entry)
+    return {
+        name: {turn: [numbered[number] for number in sorted(numbered)] for turn, numbered in turns.items()}
+        for name, turns in by_id.items()
+    }

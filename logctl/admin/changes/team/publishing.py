@@ -1,0 +1,184 @@
+"""Writes this machine's entries to a shared cluster too, and holds the lease of the work.
+
+An entry reaches the local journal first. Before that, a file `unpublished/CLUSTER/ID` notes where the work's entries
+begin there. The file is removed when the cluster has them all, so a later command finds what an outage or a crash has
+held back.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field
+from itertools import groupby
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import quote
+
+from logctl.admin.changes.journal import Journal, owner_name
+from logctl.admin.changes.team.open_work import closed_by
+from logctl.admin.changes.team.privacy import published
+from logctl.admin.contexts.session import Session
+from logctl.admin.sharing.lease import leased
+from logctl.admin.sharing.tables import table_of
+from logctl.admin.sharing.topics import HISTORY, LEASE_PREFIX, OPEN_WORK, PATIENCE_S, is_shared
+from logctl.client.consuming.group_member import GroupOccupied
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import Declined, LogctlError
+from logctl.common.private_folders import make_private_folder
+
+Entry = Mapping[str, Any]
+
+LEASE_S: Final = 15.0
+_RETRY_S: Final = 20.0
+_FOLLOWED_AT_ONCE: Final = ("outcome", "verified", "remains", "lost", "ended", "playbook-ended")
+"""These entries are published together with the next entry, or at the end of the work."""
+
+
+@dataclass
+class _Turn:
+    """The entries that this process has written under one id, of which the cluster has the first `sent`."""
+
+    name: str = field(default_factory=lambda: secrets.token_hex(6))
+    entries: list[Entry] = field(default_factory=list)
+    sent: int = 0
+    is_first_unpublished: bool = False
+    leases: ExitStack = field(default_factory=ExitStack)
+
+
+class PublishingJournal(Journal):
+    """The journal for work on a shared cluster. A fault of the cluster causes a warning, and stops no work."""
+
+    def __init__(self, session: Session) -> None:
+        super().__init__()
+        self._session, self._cluster = session, session.cluster
+        self._turns: dict[str, _Turn] = {}
+        self._next_attempt = Deadline(0.0)
+
+    def new_id(self) -> tuple[str, int]:
+        publish_pending(self._cluster)
+        plan_id, lock = super().new_id()
+        return plan_id, self._with_lease(plan_id, lock)
+
+    def take(self, plan_id: str) -> int:
+        publish_pending(self._cluster)
+        return self._with_lease(plan_id, super().take(plan_id))
+
+    def append(self, entry: Entry) -> None:
+        """Add the entry locally, and publish it. An undo also takes the lease of the plan that it undoes."""
+        turn = self._turns.get(entry["id"]) or _Turn()
+        if not turn.entries:
+            if undoes := entry.get("undoes"):
+                self._lease(turn, undoes)
+            turn.is_first_unpublished = self._note_unpublished(entry["id"])
+        entry = {**entry, "key": f"{turn.name}.{len(turn.entries)}"}
+        super().append(entry)
+        turn.entries.append(entry)
+        if entry["id"] not in self._turns:
+            self._publish(turn, is_over=True)
+        elif entry["event"] not in _FOLLOWED_AT_ONCE and self._next_attempt.expired:
+            self._publish(turn, is_over=False)
+
+    def release(self, plan_id: str, lock: int, whole: bool) -> None:
+        turn = self._turns.pop(plan_id)
+        try:
+            with turn.leases:
+                if turn.entries and is_shared(self._cluster):
+                    self._publish(turn, is_over=True)
+        finally:
+            super().release(plan_id, lock, whole)
+
+    def _with_lease(self, plan_id: str, lock: int) -> int:
+        turn = self._turns[plan_id] = _Turn()
+        try:
+            self._lease(turn, plan_id)
+        except BaseException:
+            self.release(plan_id, lock, whole=True)
+            raise
+        return lock
+
+    def _lease(self, turn: _Turn, plan_id: str) -> None:
+        lease = leased(self._session, LEASE_PREFIX + plan_id, owner_name(self.folder), LEASE_S, PATIENCE_S)
+        try:
+            turn.leases.enter_context(lease)
+        except GroupOccupied as occupied:
+            raise Declined(
+                f"plan {plan_id} is being carried out by {occupied.member}",
+                f"wait for that process to finish; the lease of a killed process expires after {LEASE_S:g} seconds",
+            ) from None
+        except LogctlError as error:
+            self._cluster.warn_operator(f"other operators may see this change as abandoned: {error.message}")
+
+    def _note_unpublished(self, plan_id: str) -> bool:
+        """Create the work's file, and return False if an earlier turn has left the file. Raises Unwritable."""
+        try:
+            make_private_folder(folder := _unpublished(self, self._cluster))
+            with open(folder / plan_id, "x") as file:
+                file.write(str(self.path.stat().st_size if self.path.exists() else 0))
+        except FileExistsError:
+            return False
+        except OSError as error:
+            raise self._unwritable(error) from None
+        return True
+
+    def _publish(self, turn: _Turn, *, is_over: bool) -> None:
+        try:
+            _send(self._cluster, turn.entries, turn.sent, closed_by(turn.entries) if is_over else set())
+        except LogctlError as error:
+            if not self._next_attempt.timeout_s:
+                self._cluster.warn_operator(
+                    f"the shared journal cannot be written ({error.message}); the change is in this machine's journal, "
+                    "and its next change or `logctl audit list` publishes the entries"
+                )
+            self._next_attempt = Deadline(_RETRY_S)
+            return
+        turn.sent = len(turn.entries)
+        if is_over and turn.is_first_unpublished:
+            with suppress(OSError):
+                (_unpublished(self, self._cluster) / turn.entries[0]["id"]).unlink()
+
+
+def publish_pending(cluster: Cluster) -> None:
+    """Publish the entries that earlier commands have left, as far as the cluster takes them now."""
+    journal = Journal()
+    with suppress(OSError, LogctlError):
+        for path in sorted(_unpublished(journal, cluster).iterdir()):
+            if not journal.is_running(path.name):
+                start = int(text) if (text := path.read_text()).isdecimal() else 0
+                entries = (entry for entry in journal.entries_from(start) if entry and entry["id"] == path.name)
+                for turn, of_turn in groupby(entries, lambda entry: entry.get("key", "").partition(".")[0]):
+                    if turn and (written := list(of_turn)):
+                        _send(cluster, written, 0, closed_by(written))
+                path.unlink()
+
+
+def close_work(cluster: Cluster, ids: Collection[str]) -> None:
+    """Remove this work, and the plans of these playbook runs, from the unfinished work. Raises LogctlError."""
+    table = table_of(cluster, OPEN_WORK)
+    if error := table.refresh(cluster):
+        raise error
+    entries = (entry for _, entry in table.documents() if entry)
+    closed = {*ids, *(str(entry.get("id")) for entry in entries if str(entry.get("part_of")).partition(":")[0] in ids)}
+    table.remove(cluster, [name for name in table.names() if name.partition("/")[0] in closed])
+
+
+def _send(cluster: Cluster, turn: Sequence[Entry], sent: int, closed: set[str]) -> None:
+    """Publish a turn's entries from number `sent` on, and close work. Raises LogctlError."""
+    plan_id, open_work, new = turn[0]["id"], table_of(cluster, OPEN_WORK), _documents(turn[sent:])
+    if plan_id not in closed:
+        open_work.write(cluster, new)
+    table_of(cluster, HISTORY).write(cluster, new)
+    if closed == {plan_id} and turn[0]["event"] == "planned":
+        open_work.withdraw(cluster, _documents(turn))
+    elif closed:
+        close_work(cluster, closed)
+
+
+def _documents(entries: Sequence[Entry]) -> dict[str, Entry]:
+    return {f"{entry['id']}/{entry['key']}": published(entry) for entry in entries}
+
+
+def _unpublished(journal: Journal, cluster: Cluster) -> Path:
+    return journal.folder / "unpublished" / f"cluster-{quote(cluster.cluster_id or '', safe='')}"

@@ -1,0 +1,80 @@
+"""The topics in which a cluster keeps a team's journal, declarations and rules. Every change imports this module."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+from weakref import WeakKeyDictionary
+
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, metadata_request
+from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.client.connection.call import Call
+    from logctl.wire.messages.metadata import MetadataResponse
+
+JOURNAL_TOPIC: Final = "_logctl_journal"
+STATE_TOPIC: Final = "_logctl_state"
+RULES_TOPIC: Final = "_logctl_rules"
+TEAM_TOPICS: Final = (JOURNAL_TOPIC, STATE_TOPIC, RULES_TOPIC)
+
+HISTORY: Final = (JOURNAL_TOPIC, 0)
+OPEN_WORK: Final = (STATE_TOPIC, 0)
+DECLARATIONS: Final = (STATE_TOPIC, 1)
+RULES: Final = (RULES_TOPIC, 0)
+
+SHARING_MARK: Final = "sharing"
+"""The document in DECLARATIONS which shows that the topics are this cluster's own, and no copy."""
+LEASE_PREFIX: Final = "logctl-change-"
+PATIENCE_S: Final = 3.0
+"""How long a command waits for these topics, which lie in the cluster that it may be repairing."""
+_FRESH_S: Final = 10.0
+
+
+@dataclass
+class _Discovery:
+    topics: frozenset[str] = frozenset()
+    lifetime: Deadline = field(default_factory=lambda: Deadline(0.0))
+    call: Call[MetadataResponse] | None = None
+
+
+_discoveries: Final[WeakKeyDictionary[Cluster, _Discovery]] = WeakKeyDictionary()
+
+
+def discover_ahead(cluster: Cluster, deadline: Deadline) -> None:
+    """Send the request of `team_topics` without waiting, so that it shares the round trip of the next request. Raises
+    Unreachable."""
+    call = cluster.client.submit(cluster.entrance(deadline), metadata_request(TEAM_TOPICS))
+    _discoveries[cluster] = _Discovery(lifetime=Deadline(_FRESH_S), call=call)
+
+
+def forget_discovery(cluster: Cluster) -> None:
+    """Make the next `team_topics` ask again, after a topic was created or deleted."""
+    _discoveries.pop(cluster, None)
+
+
+def team_topics(cluster: Cluster) -> frozenset[str]:
+    """Return those of the topics that exist and that the user may describe. Raises LogctlError if no broker answers."""
+    known = _discoveries.setdefault(cluster, _Discovery())
+    call, known.call = known.call, None
+    if call and not (call.response and not any(topic.partitions for topic in call.response.topics)):
+        known.lifetime = Deadline(0.0)  # only `lookup` notes the leaders
+    if known.lifetime.expired:
+        topics = cluster.lookup(Deadline(PATIENCE_S), TEAM_TOPICS).topics
+        known.topics = frozenset(topic.name for topic in topics if topic.partitions)
+        known.lifetime = Deadline(_FRESH_S)
+    return known.topics
+
+
+def is_shared(cluster: Cluster) -> bool:
+    """Return whether the cluster keeps the team's journal. While the mark cannot be read, the topics decide. A cluster
+    that does not answer counts as not shared."""
+    with suppress(LogctlError):
+        if team_topics(cluster) >= {JOURNAL_TOPIC, STATE_TOPIC} and cluster.cluster_id:
+            from logctl.admin.sharing.tables import table_of
+
+            table = table_of(cluster, DECLARATIONS)
+            return SHARING_MARK in table.names() or bool(table.refresh(cluster)) or SHARING_MARK in table.names()
+    return False
