@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.sharing.topics import LEASE_PREFIX
 from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
     group_coordinator_faults,
@@ -35,6 +36,9 @@ class GroupSelection(NamedTuple):
     kinds: tuple[str, ...] = ()
 
     def includes(self, group: GroupOverview) -> bool:
+        """Return whether a listed group is meant. The leases of a team's changes are meant only by their prefix."""
+        if group.name.startswith(LEASE_PREFIX) and not any(name.startswith(LEASE_PREFIX) for name in self.names):
+            return False
         if self.states and group.state.lower() not in self.states:
             return False
         if self.kinds and group.kind.lower() not in self.kinds:
