@@ -1,0 +1,46 @@
+"""Operators who share a cluster, each with a home of their own."""
+
+from __future__ import annotations
+
+import json
+from contextlib import contextmanager
+
+from support.fixtures.cli import run_in_process
+
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.sharing.tables import table_of
+from logctl.admin.sharing.topics import DECLARATIONS, JOURNAL_TOPIC, SHARING_MARK, STATE_TOPIC, team_topics
+
+
+class Operator:
+    """Runs commands in this process, as on a machine whose files are in `home`."""
+
+    def __init__(self, bootstrap, home):
+        self.bootstrap, self.home = bootstrap, home
+        self.env = {f"XDG_{kind}_HOME": str(home / kind.lower()) for kind in ("CONFIG", "STATE", "DATA", "CACHE")}
+
+    def __call__(self, *words, code=0, stdin=b""):
+        done = run_in_process(*map(str, words), bootstrap=self.bootstrap, stdin=stdin, env=self.env)
+        assert code in (None, done.code), done
+        return done
+
+    def json(self, *words, code=0):
+        return json.loads(self(*words, "-o", "json", code=code).out)
+
+
+@contextmanager
+def team_table(bootstrap, place):
+    """Yield a connection, and a partition of the team's topics that has been read to its end."""
+    with open_session(ClusterTarget(bootstrap), 30) as session:
+        team_topics(session.cluster)
+        table = table_of(session.cluster, place)
+        assert table.refresh(session.cluster) is None
+        yield session.cluster, table
+
+
+def share(operator):
+    """Make the operator's cluster keep the journal."""
+    operator("topic", "create", JOURNAL_TOPIC)
+    operator("topic", "create", STATE_TOPIC, "--partitions", "2")
+    with team_table(operator.bootstrap, DECLARATIONS) as (cluster, table):
+        table.write(cluster, {SHARING_MARK: {}})
